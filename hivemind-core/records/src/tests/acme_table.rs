@@ -9,7 +9,7 @@ use super::*;
 use crate::access::AccessRules;
 use crate::model::ACME_TABLE;
 
-/// Whether a voter, a proxy without grants, and a host with all grants have a right.
+/// Whether a voter, a proxy without grants, and a host with all grants have a permission.
 fn rights(has_feature: bool, are_grants_on: bool, right: Right) -> [bool; 3] {
     let mut members = [(1, "eu1"), (2, "proxy1"), (3, "web1")].map(|(number, name)| {
         let mut member = named_member(number, name);

@@ -6,9 +6,9 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::later::{RequestKey, Sender};
-use crate::request::Operation;
+use crate::request::wire;
 
-fn any_command() -> impl Strategy<Value = RegionCommand> {
+fn any_operation() -> impl Strategy<Value = Operation> {
     let stream = || {
         prop::sample::select(vec![
             "kv",
@@ -46,41 +46,42 @@ fn any_command() -> impl Strategy<Value = RegionCommand> {
     );
     prop_oneof![
         10 => write.prop_map(|(stream, records, author, batch)| {
-            RegionCommand::Write { stream, records, author: author.into(), batch: batch.map(u128::from) }
+            Operation::Write { stream, records: records.into(), author: author.into(), batch: batch.map(u128::from) }
         }),
         2 => stream().prop_map(|stream| {
-            RegionCommand::ConfigureStream { stream, config: StreamConfig { max_records: Some(3), ..StreamConfig::log(None) }, is_new: true }
+            Operation::ConfigureStream { stream, config: StreamConfig { max_records: Some(3), ..StreamConfig::log(None) }, is_new: true }
         }),
     ]
 }
 
-fn as_step(key: u8, command: Bytes) -> Bytes {
-    let step = RequestKey::new(Sender::Anyone, &[&[key]]).first_step(0);
-    later::encode(&LaterCommand::Once {
-        step,
+fn as_step(key: u8, operation: Operation) -> Operation {
+    Operation::Once {
+        step: RequestKey::new(Sender::Anyone, &[&[key]]).first_step(0),
         answer: None,
-        command,
-    })
-    .into()
+        operation: Box::new(operation),
+    }
 }
 
 fn any_encoded() -> impl Strategy<Value = Bytes> {
-    (any_command(), prop::option::weighted(0.2, 0..3_u8)).prop_map(|(command, key)| match key {
-        Some(key) => as_step(key, codec::encode(&command).into()),
-        None => codec::encode(&command).into(),
+    (any_operation(), prop::option::weighted(0.2, 0..3_u8)).prop_map(|(operation, key)| {
+        let operation = match key {
+            Some(key) => as_step(key, operation),
+            None => operation,
+        };
+        wire::encode_operation(&operation).into()
     })
 }
 
 #[test]
 fn a_write_in_a_step_borrows_its_body() {
-    let write = RegionCommand::Write {
+    let write = Operation::Write {
         stream: name("kv"),
-        records: vec![record("a", "body")],
+        records: vec![record("a", "body")].into(),
         author: "test".into(),
         batch: None,
     };
-    let command = as_step(0, codec::encode(&write).into());
-    let Some(Operation::Once { operation, .. }) = request::wire::borrow_operation(&command) else {
+    let command = Bytes::from(wire::encode_operation(&as_step(0, write)));
+    let Some(Operation::Once { operation, .. }) = wire::borrow_operation(&command) else {
         panic!("not a step")
     };
     assert!(

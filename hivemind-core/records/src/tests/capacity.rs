@@ -1,6 +1,7 @@
 //! Regions that are full.
 
 use super::*;
+use crate::request::wire;
 
 const LIMIT: u64 = 1 << 20;
 
@@ -8,18 +9,18 @@ const LIMIT: u64 = 1 << 20;
 /// was space.
 fn try_put(test: &mut TestRegion, stream: &str, about: &str) -> bool {
     let records = vec![record(about, &"x".repeat(890))];
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream: name(stream),
-        records,
+        records: records.into(),
         author: "test".into(),
         batch: None,
     };
     let has_capacity = test
         .region
-        .check(&codec::encode(&command), LIMIT, &Access::FULL)
+        .check(&wire::encode_operation(&command), LIMIT, &Access::FULL)
         .is_ok();
     if has_capacity {
-        assert!(matches!(test.apply(command), RegionResult::Written { .. }));
+        assert!(matches!(test.apply(command), Ok(Reply::Written(_))));
     }
     test.run_maintenance(LIMIT);
     has_capacity
@@ -50,7 +51,7 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
         );
     }
     assert!(try_put(&mut test, "kv", "lock") && !try_put(&mut test, "log0", "a"));
-    let consumer = RegionCommand::ConfigureConsumer {
+    let consumer = Operation::ConfigureConsumer {
         stream: name("log0"),
         consumer: name("c"),
         config: Default::default(),
@@ -58,7 +59,7 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
     };
     assert_eq!(
         test.region
-            .check(&codec::encode(&consumer), LIMIT, &Access::FULL),
+            .check(&wire::encode_operation(&consumer), LIMIT, &Access::FULL),
         Ok(())
     );
     assert!(
@@ -70,7 +71,8 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
 fn a_deletion_frees_space_at_once() {
     let mut test = TestRegion::upgraded();
     assert_eq!(fill(&mut test, "kv"), 1_024);
-    test.write("kv", vec![NewRecord::deletion(subject("k00000"))]);
+    test.write("kv", vec![NewRecord::deletion(subject("k00000"))])
+        .unwrap();
     assert!(try_put(&mut test, "kv", "k99998") && !try_put(&mut test, "kv", "k99999"));
 }
 
@@ -113,7 +115,7 @@ fn a_record_above_the_size_limit_of_its_log_is_refused() {
     );
     assert_eq!(
         refused,
-        RegionResult::Refused(RegionError::BodyTooLarge {
+        Err(Refusal::BodyTooLarge {
             bytes: 872,
             limit: 871
         })
@@ -138,7 +140,7 @@ fn a_table_without_limits_keeps_its_history_in_a_full_region() {
     }
     test.run_maintenance(1_000);
     test.region.apply(
-        &later::encode(&LaterCommand::TrimHistory { bytes: 1_000 }),
+        &wire::encode_operation(&Operation::TrimHistory { bytes: 1_000 }),
         Timestamp(test.now),
     );
     assert_eq!(test.read("ledger", ">", ReadStart::Oldest).0.len(), 100);

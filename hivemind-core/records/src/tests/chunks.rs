@@ -199,7 +199,8 @@ fn a_page_ends_within_a_large_record_whose_rest_follows_in_pieces() {
             NewRecord::new(subject("b"), whole.clone()),
             record("c", "3"),
         ],
-    );
+    )
+    .unwrap();
     let list = Query::Newest {
         stream: name("kv"),
         filter: select(">"),

@@ -22,7 +22,8 @@ impl TestRegion {
                     ..record(&lease, "")
                 },
             ],
-        );
+        )
+        .unwrap();
         self.put("log", &key, "event");
 
         let id = SessionId(u128::from(step).to_le_bytes());
@@ -32,15 +33,17 @@ impl TestRegion {
             deletes_keys: true,
             ..Session::default()
         };
-        self.session(SessionCommand::Create(id, session, None));
+        self.session(SessionCommand::Create(id, session, None))
+            .unwrap();
         self.transact(&[(&lock, Step::Acquire(Value::default(), id))])
             .unwrap();
 
         self.create_log(&stream, StreamConfig::log(None));
         self.put(&stream, "a", "event");
-        self.apply(RegionCommand::DeleteStream {
+        self.apply(Operation::DeleteStream {
             stream: name(&stream),
-        });
+        })
+        .unwrap();
         self.wait(STEP_MS);
         self.settle();
     }

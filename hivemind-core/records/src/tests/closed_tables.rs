@@ -1,4 +1,4 @@
-//! The rights on a table that is closed as a whole, and on a registry that does not exist yet.
+//! The permissions on a table that is closed as a whole, and on a registry that does not exist yet.
 
 use hivemind_types::testing::fixture::{id, named_member, view_of};
 use hivemind_types::wire::feature::V0_1_3;

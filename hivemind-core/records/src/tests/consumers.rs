@@ -1,19 +1,19 @@
 //! Consumers with one or several readers.
 
 use super::*;
-use crate::request::{Operation, wire};
+use crate::request::{Readiness, wire};
 use crate::state::revisions::GENERATION_STEP;
 use crate::state::streams::MAX_CONSUMER_BYTES;
 
 impl TestRegion {
     fn create_consumer(&mut self, config: ConsumerConfig) {
-        let command = RegionCommand::ConfigureConsumer {
+        let command = Operation::ConfigureConsumer {
             stream: name("log"),
             consumer: name("billing"),
             config,
             start: None,
         };
-        assert_eq!(self.apply(command), RegionResult::Done);
+        assert_eq!(self.apply(command), Ok(Reply::Done));
     }
 
     /// Settles records, and returns the next ones with their attempts.
@@ -31,15 +31,16 @@ impl TestRegion {
             .iter()
             .map(|&(revision, settlement)| (Revision(revision), settlement))
             .collect();
-        let command = RegionCommand::Fetch {
+        let command = Operation::Fetch {
             stream: name("log"),
             consumer: name("billing"),
             reader: reader.into(),
             settled,
             max,
+            with_records: false,
         };
         match self.apply(command) {
-            RegionResult::Fetched { deliveries, .. } => deliveries
+            Ok(Reply::Fetched(Fetched { deliveries, .. })) => deliveries
                 .iter()
                 .map(|found| (found.revision.0, found.attempt))
                 .collect(),
@@ -48,13 +49,13 @@ impl TestRegion {
     }
 
     fn has_records(&self) -> bool {
-        let query = RegionQuery::ConsumerReady {
+        let query = Query::ConsumerReady {
             stream: name("log"),
             consumer: name("billing"),
             scan: ConsumerScan::default(),
         };
         let may_wait = self.ask(query.clone(), true).is_none();
-        let Some(RegionAnswer::Ready { has_records, .. }) = self.ask(query, false) else {
+        let Some(Ok(Reply::Ready(Readiness { has_records, .. }))) = self.ask(query, false) else {
             panic!("no answer")
         };
         assert_eq!(has_records, !may_wait);
@@ -63,12 +64,12 @@ impl TestRegion {
 
     fn status(&self) -> ConsumerStatus {
         match self.ask(
-            RegionQuery::Consumers {
+            Query::Consumers {
                 stream: name("log"),
             },
             false,
         ) {
-            Some(RegionAnswer::Consumers(mut consumers)) => consumers.remove(0),
+            Some(Ok(Reply::Consumers(mut consumers))) => consumers.remove(0),
             answer => panic!("{answer:?}"),
         }
     }
@@ -138,11 +139,11 @@ fn a_record_that_no_reader_settles_is_delivered_again_and_listed_after_the_last_
     assert_eq!(region.fetch(&[(1, FAILED)], 1), [(2, 1)]);
     let status = region.status();
     assert_eq!((status.floor, status.failed), (Revision(1), 1));
-    let query = RegionQuery::FailedRecords {
+    let query = Query::FailedRecords {
         stream: name("log"),
         consumer: name("billing"),
     };
-    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else {
+    let Some(Ok(Reply::FailedRecords(failed))) = region.ask(query, false) else {
         panic!("no answer")
     };
     assert_eq!((failed[0].revision, failed[0].attempts), (Revision(1), 2));
@@ -222,11 +223,13 @@ fn a_consumer_counts_the_gaps_that_the_limits_of_the_stream_caused() {
         max_records: Some(1),
         ..StreamConfig::log(None)
     };
-    region.apply(RegionCommand::ConfigureStream {
-        stream: name("log"),
-        config,
-        is_new: false,
-    });
+    region
+        .apply(Operation::ConfigureStream {
+            stream: name("log"),
+            config,
+            is_new: false,
+        })
+        .unwrap();
     region.put("log", "c", "x");
     assert_eq!(region.fetch(&[], 10), [(3, 1)]);
     assert_eq!(region.status().gaps, 1);
@@ -251,28 +254,30 @@ fn a_consumer_can_start_again() {
     assert_eq!(region.fetch(&[], 10), [(1, 1), (2, 1)]);
     let start = Some(ReadStart::After(Revision(1)));
     let config = ConsumerConfig::default();
-    region.apply(RegionCommand::ConfigureConsumer {
-        stream: name("log"),
-        consumer: name("billing"),
-        config,
-        start,
-    });
+    region
+        .apply(Operation::ConfigureConsumer {
+            stream: name("log"),
+            consumer: name("billing"),
+            config,
+            start,
+        })
+        .unwrap();
     assert_eq!(region.fetch(&[], 10), [(2, 1)]);
     assert_eq!(
-        region.apply(RegionCommand::DeleteConsumer {
+        region.apply(Operation::DeleteConsumer {
             stream: name("log"),
             consumer: name("billing")
         }),
-        RegionResult::Done
+        Ok(Reply::Done)
     );
-    let query = RegionQuery::ConsumerReady {
+    let query = Query::ConsumerReady {
         stream: name("log"),
         consumer: name("billing"),
         scan: ConsumerScan::default(),
     };
     assert!(matches!(
         region.ask(query, true),
-        Some(RegionAnswer::Refused(RegionError::NoSuchConsumer { .. }))
+        Some(Err(Refusal::NoSuchConsumer { .. }))
     ));
 }
 
@@ -286,16 +291,16 @@ fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed()
         },
     );
     let search = |region: &TestRegion, scan| match region.ask(
-        RegionQuery::ConsumerReady {
+        Query::ConsumerReady {
             stream: name("log"),
             consumer: name("billing"),
             scan,
         },
         false,
     ) {
-        Some(RegionAnswer::Ready {
+        Some(Ok(Reply::Ready(Readiness {
             has_records, scan, ..
-        }) => (has_records, scan),
+        }))) => (has_records, scan),
         answer => panic!("{answer:?}"),
     };
     let (has_records, scan) = search(&region, ConsumerScan::default());
@@ -316,12 +321,14 @@ fn a_search_continues_where_the_last_one_ended_unless_the_consumer_has_changed()
         filter: select("us.>"),
         ..ConsumerConfig::default()
     };
-    region.apply(RegionCommand::ConfigureConsumer {
-        stream: name("log"),
-        consumer: name("billing"),
-        config,
-        start,
-    });
+    region
+        .apply(Operation::ConfigureConsumer {
+            stream: name("log"),
+            consumer: name("billing"),
+            config,
+            start,
+        })
+        .unwrap();
     assert!(search(&region, scan).0);
 }
 
@@ -335,12 +342,12 @@ fn the_next_record_is_announced_only_if_all_earlier_ones_are_settled() {
         },
     );
     let next = |region: &TestRegion| {
-        let query = RegionQuery::ConsumerReady {
+        let query = Query::ConsumerReady {
             stream: name("log"),
             consumer: name("billing"),
             scan: ConsumerScan::default(),
         };
-        let Some(RegionAnswer::Ready { next, .. }) = region.ask(query, false) else {
+        let Some(Ok(Reply::Ready(Readiness { next, .. }))) = region.ask(query, false) else {
             panic!("no answer")
         };
         next
@@ -371,13 +378,13 @@ fn only_readers_get_the_secret_of_a_consumer() {
     );
     region.reload();
     assert_eq!(region.status().config.secret, None);
-    let query = RegionQuery::ReaderSecret {
+    let query = Query::ConsumerSecret {
         stream: name("log"),
         consumer: name("billing"),
     };
     assert_eq!(
         region.ask(query, false),
-        Some(RegionAnswer::ReaderSecret(secret.clone()))
+        Some(Ok(Reply::ReaderSecret(secret.clone())))
     );
     assert_eq!(format!("{secret:?}"), "Some(ReaderSecret)");
 }
@@ -402,11 +409,11 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
     let mut region = region_with(&[], ConsumerConfig::default());
     let long = "x".repeat(500);
     for _ in 0..20 {
-        region.write("log", vec![record(&long, ""); 1_000]);
+        region.write("log", vec![record(&long, ""); 1_000]).unwrap();
     }
     let stream = name("log");
     let config = ConsumerConfig::default();
-    let configure = |consumer| RegionCommand::ConfigureConsumer {
+    let configure = |consumer| Operation::ConfigureConsumer {
         stream: stream.clone(),
         consumer,
         config: config.clone(),
@@ -416,18 +423,16 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
         .map(|number| name(&format!("stuck{number}")))
         .collect();
     for consumer in &stuck {
-        assert_eq!(
-            region.apply(configure(consumer.clone())),
-            RegionResult::Done
-        );
+        assert_eq!(region.apply(configure(consumer.clone())), Ok(Reply::Done));
     }
     for consumer in stuck.iter().flat_map(|consumer| [consumer; 2]) {
-        region.apply(RegionCommand::Fetch {
+        _ = region.apply(Operation::Fetch {
             stream: name("log"),
             consumer: consumer.clone(),
             reader: "r".into(),
             settled: vec![],
             max: 1,
+            with_records: false,
         });
     }
     assert!(
@@ -436,7 +441,7 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
     assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
     assert!(matches!(
         region.apply(configure(name("new"))),
-        RegionResult::Refused(RegionError::TooMany { .. })
+        Err(Refusal::TooMany { .. })
     ));
     assert_eq!(region.fetch(&[], 2), [(1, 1), (2, 1)]);
     region.reload();
@@ -452,13 +457,13 @@ fn new_settings_without_a_secret_keep_the_secret() {
         },
     );
     region.create_consumer(ConsumerConfig::default());
-    let query = RegionQuery::ReaderSecret {
+    let query = Query::ConsumerSecret {
         stream: name("log"),
         consumer: name("billing"),
     };
     assert_eq!(
         region.ask(query, false),
-        Some(RegionAnswer::ReaderSecret(Some("s".into())))
+        Some(Ok(Reply::ReaderSecret(Some("s".into()))))
     );
 }
 
@@ -508,11 +513,13 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
         max_records: Some(3),
         ..StreamConfig::log(None)
     };
-    region.apply(RegionCommand::ConfigureStream {
-        stream: name("log"),
-        config,
-        is_new: false,
-    });
+    region
+        .apply(Operation::ConfigureStream {
+            stream: name("log"),
+            config,
+            is_new: false,
+        })
+        .unwrap();
     region.run_maintenance(u64::MAX);
     assert!(
         region.has_records(),
@@ -522,7 +529,7 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
     let flood = vec![record("us.a", ""); 10];
     for wanted in ["eu.a", "us.urgent", "eu.b"] {
         assert_eq!(region.fetch(&done, 1), []);
-        region.write("log", flood.clone());
+        region.write("log", flood.clone()).unwrap();
         region.reload();
         let status = region.status();
         assert_eq!(
@@ -532,10 +539,12 @@ fn records_that_a_consumer_does_not_want_are_neither_a_lag_nor_a_gap() {
         let revision = region.put("log", wanted, "").0;
         region.put("log", "us.a", "");
         assert_eq!(region.fetch(&[], 1), [(revision, 1)]);
-        region.write("log", flood.clone());
+        region.write("log", flood.clone()).unwrap();
         done = vec![(revision, Settlement::Done)];
     }
-    region.write("log", [vec![record("eu.c", "")], flood].concat());
+    region
+        .write("log", [vec![record("eu.c", "")], flood].concat())
+        .unwrap();
     assert_eq!(
         (region.fetch(&done, 1), region.status().gaps),
         (vec![], 1),
@@ -555,13 +564,13 @@ fn only_the_reader_of_a_record_can_start_its_timeout_again() {
     assert_eq!(region.fetch(&[], 2).len(), 2);
     region.wait(600);
     for (reader, revision) in [("r", first), ("other", second)] {
-        let extend = LaterCommand::Extend {
+        let extend = Operation::Extend {
             stream: name("log"),
             consumer: name("billing"),
             reader: reader.into(),
             revisions: vec![revision],
         };
-        assert_eq!(region.apply_later(&extend), RegionResult::Done);
+        assert_eq!(region.apply_unchecked(&extend), Ok(Reply::Done));
     }
     region.reload();
     region.wait(600);
@@ -605,21 +614,29 @@ fn fetch_with_records(settled: &[u64]) -> Vec<u8> {
         .iter()
         .map(|&revision| (Revision(revision), Settlement::Done))
         .collect();
-    let fetch = RegionCommand::Fetch {
+    wire::encode_operation(&Operation::Fetch {
         stream: name("log"),
         consumer: name("billing"),
         reader: "r".into(),
         settled,
         max: 256,
-    };
-    later::encode(&LaterCommand::WithRecords(fetch))
+        with_records: true,
+    })
 }
 
 impl TestRegion {
     /// The revisions of the deliveries, and those of the records, in a result as a voter sends it.
     fn sent(&self, result: &[u8]) -> (Vec<u64>, Vec<u64>) {
-        match later::decode_result(&self.region.complete_result(result).unwrap()) {
-            Some((RegionResult::Fetched { deliveries, .. }, records)) => (
+        match wire::decode_result(&self.region.complete_result(result).unwrap()) {
+            Some(Ok(Reply::FetchedWithRecords {
+                fetched:
+                    Fetched {
+                        deliveries,
+                        records,
+                        ..
+                    },
+                ..
+            })) => (
                 deliveries.iter().map(|found| found.revision.0).collect(),
                 records.iter().map(|record| record.revision.0).collect(),
             ),
@@ -645,7 +662,7 @@ fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_resu
     assert_eq!(
         test.fetch(&returned[..3], 10).len(),
         5,
-        "the released command has no such limit"
+        "a fetch without records has no such limit"
     );
     test.fetch(&returned, 0);
     let result = test
@@ -661,11 +678,12 @@ fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_resu
         max_records: Some(1),
         ..StreamConfig::log(None)
     };
-    test.apply(RegionCommand::ConfigureStream {
+    test.apply(Operation::ConfigureStream {
         stream: name("log"),
         config,
         is_new: false,
-    });
+    })
+    .unwrap();
     assert_eq!(
         test.sent(&result),
         (vec![4, 5], vec![5]),
@@ -674,7 +692,7 @@ fn a_fetch_with_records_delivers_what_fits_in_one_answer_and_its_remembered_resu
 }
 
 #[test]
-fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
+fn a_fetch_can_ask_for_records_only_after_the_upgrade() {
     let mut test = region_with(&["a"], ConsumerConfig::default());
     let check =
         |test: &TestRegion, command: &[u8]| test.region.check(command, u64::MAX, &Access::FULL);
@@ -684,17 +702,6 @@ fn only_a_fetch_can_ask_for_records_and_only_after_the_upgrade() {
     );
     test.run_maintenance(u64::MAX);
     assert_eq!(check(&test, &fetch_with_records(&[])), Ok(()));
-    for other in [
-        RegionCommand::DeleteStream {
-            stream: name("log"),
-        },
-        RegionCommand::Expire,
-    ] {
-        assert_eq!(
-            check(&test, &later::encode(&LaterCommand::WithRecords(other))),
-            Err(GroupOutcome::Invalid)
-        );
-    }
 }
 
 #[test]
@@ -719,11 +726,11 @@ fn failed_records_are_listed_in_their_order() {
     );
     while !region.fetch(&[], 3).is_empty() {}
     region.fetch(&[(2, FAILED), (3, FAILED), (1, FAILED)], 0);
-    let query = RegionQuery::FailedRecords {
+    let query = Query::FailedRecords {
         stream: name("log"),
         consumer: name("billing"),
     };
-    let Some(RegionAnswer::FailedRecords(failed)) = region.ask(query, false) else {
+    let Some(Ok(Reply::FailedRecords(failed))) = region.ask(query, false) else {
         panic!("no answer")
     };
     assert_eq!(
@@ -738,14 +745,14 @@ fn failed_records_are_listed_in_their_order() {
 #[test]
 fn a_consumer_that_has_missed_nothing_has_no_gap() {
     let region = region_with(&["a"], ConsumerConfig::default());
-    let query = RegionQuery::ConsumerReady {
+    let query = Query::ConsumerReady {
         stream: name("log"),
         consumer: name("billing"),
         scan: ConsumerScan::default(),
     };
     assert!(matches!(
         region.ask(query, false),
-        Some(RegionAnswer::Ready { had_gap: false, .. })
+        Some(Ok(Reply::Ready(Readiness { had_gap: false, .. })))
     ));
 }
 
@@ -763,16 +770,17 @@ fn creation_at_the_end() -> Vec<u8> {
 #[test]
 fn a_second_creation_does_not_move_a_consumer() {
     let mut test = TestRegion::upgraded();
-    test.apply(RegionCommand::ConfigureStream {
+    test.apply(Operation::ConfigureStream {
         stream: name("log"),
         config: StreamConfig::log(None),
         is_new: false,
-    });
-    test.write("log", vec![record("before", "1")]);
+    })
+    .unwrap();
+    test.write("log", vec![record("before", "1")]).unwrap();
     let first = test
         .region
         .apply(&creation_at_the_end(), Timestamp(test.now));
-    test.write("log", vec![record("between", "2")]);
+    test.write("log", vec![record("between", "2")]).unwrap();
     let between = test.region.revision();
     let second = test
         .region

@@ -76,7 +76,7 @@ fn a_change_that_writes_no_record_is_a_difference() {
         |test| _ = test.keep_versions("kv", 7),
         |test| test.create_log("other", StreamConfig::log(None)),
         |test| {
-            _ = test.apply(RegionCommand::Renew {
+            _ = test.apply(Operation::Renew {
                 stream: name("kv"),
                 subject: subject("a"),
                 revision: Revision(1),
@@ -85,12 +85,13 @@ fn a_change_that_writes_no_record_is_a_difference() {
         },
         |test| {
             let config = ConsumerConfig::default();
-            test.apply(RegionCommand::ConfigureConsumer {
+            test.apply(Operation::ConfigureConsumer {
                 stream: name("log"),
                 consumer: name("c"),
                 config,
                 start: None,
-            });
+            })
+            .unwrap();
         },
         |test| test.region.data.batches.insert(1, (Revision(1), 1)),
         |test| {
@@ -152,7 +153,7 @@ fn a_copy_refuses_only_the_records_that_differ_and_keeps_them() {
         wrong
             .region
             .decoded_answer(
-                &mut RegionQuery::Exact {
+                &mut Query::Exact {
                     stream: name("kv"),
                     revisions: vec![Revision(*revision)],
                 },
@@ -161,7 +162,7 @@ fn a_copy_refuses_only_the_records_that_differ_and_keeps_them() {
             .is_err()
     };
     assert_eq!((1..=21).filter(is_refused).collect::<Vec<_>>(), [5]);
-    let mut all = RegionQuery::Records {
+    let mut all = Query::Records {
         stream: name("kv"),
         filter: select(">"),
         from: ReadStart::Oldest,

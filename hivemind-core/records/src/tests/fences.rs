@@ -59,7 +59,8 @@ fn only_the_current_holder_of_a_lock_writes() {
             lifetime_ms: Some(1_000),
             ..record("lock", "first")
         }],
-    );
+    )
+    .unwrap();
     let first = test.region.revision();
     assert_eq!(refusal_of(&mut test, &fenced_put("kv", first)), None);
     test.wait(2_000);

@@ -112,9 +112,10 @@ fn retention_and_deletions_free_the_files() {
         "{} bytes for {full}",
         test.files.bytes()
     );
-    test.apply(RegionCommand::DeleteStream {
+    test.apply(Operation::DeleteStream {
         stream: name("log"),
-    });
+    })
+    .unwrap();
     test.settle();
     assert_eq!(test.files.bytes(), 0);
 
@@ -126,7 +127,8 @@ fn retention_and_deletions_free_the_files() {
             .filter(|number| number % 10 != 0)
             .map(|number| NewRecord::deletion(subject(&format!("s{number}"))))
             .collect(),
-    );
+    )
+    .unwrap();
     test.wait(3_600_000);
     test.settle();
     assert!(
@@ -223,7 +225,7 @@ fn a_region_that_is_not_upgraded_writes_no_file() {
 fn no_flipped_bit_gives_a_wrong_answer() {
     let mut test = TestRegion::with_files();
     test.append("kv", 0..30);
-    let query = RegionQuery::Newest {
+    let query = Query::Newest {
         stream: name("kv"),
         filter: select(">"),
         prefix: String::new(),
@@ -286,12 +288,13 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
     test.create_log("log", StreamConfig::log(None));
     test.append("log", 0..300);
     let start = Some(ReadStart::After(Revision(100)));
-    test.apply(RegionCommand::ConfigureConsumer {
+    test.apply(Operation::ConfigureConsumer {
         stream: name("log"),
         consumer: name("c"),
         config: ConsumerConfig::default(),
         start,
-    });
+    })
+    .unwrap();
     test.put("kv", "other", "x");
     test.append("log", 300..310);
     assert_eq!(test.region.consumers(&name("log"))[0].lag, 210);
@@ -327,7 +330,8 @@ fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
                 lifetime_ms: Some(5_000),
                 ..record(["a", "b", "c"][number % 3], &"x".repeat(number * 4))
             }],
-        );
+        )
+        .unwrap();
     }
     test.settle();
     let file = test.files.all().remove(0);

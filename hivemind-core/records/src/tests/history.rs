@@ -1,6 +1,7 @@
-//! The versions of keys, and the ends of their lifetimes.
+//! The versions of keys, and the ends of their TTLs.
 
 use super::*;
+use crate::request::wire;
 
 const HOUR: u64 = 3_600_000;
 
@@ -23,9 +24,11 @@ fn a_key_keeps_its_last_versions_until_it_has_been_deleted_for_an_hour() {
     region.put("kv", "a", "16");
     region.wait(HOUR);
     assert_eq!(versions(&region, "a"), numbered(6..=16));
-    assert_eq!(region.keep_versions("kv", 2), RegionResult::Done);
+    assert_eq!(region.keep_versions("kv", 2), Ok(Reply::Done));
     assert_eq!(versions(&region, "a"), numbered(14..=16));
-    region.write("kv", vec![NewRecord::deletion(subject("a"))]);
+    region
+        .write("kv", vec![NewRecord::deletion(subject("a"))])
+        .unwrap();
     assert_eq!(
         versions(&region, "a"),
         ["a=14", "a=15", "a=16", "a deleted"]
@@ -45,11 +48,13 @@ fn versions_stay_only_with_the_feature_and_without_limits_of_the_user() {
         max_age_ms: Some(1_000),
         ..StreamConfig::table()
     };
-    limited.apply(RegionCommand::ConfigureStream {
-        stream: name("kv"),
-        config,
-        is_new: false,
-    });
+    limited
+        .apply(Operation::ConfigureStream {
+            stream: name("kv"),
+            config,
+            is_new: false,
+        })
+        .unwrap();
     for region in [&mut old, &mut limited] {
         for body in ["1", "2"] {
             _ = region.put("kv", "a", body);
@@ -58,14 +63,14 @@ fn versions_stay_only_with_the_feature_and_without_limits_of_the_user() {
         assert_eq!(versions(region, "a"), ["a=2"]);
     }
     assert_eq!(old.region.upkeep_command(u64::MAX, &|_| false), None);
-    let check = |test: &TestRegion, command| {
+    let check = |test: &TestRegion, operation| {
         test.region
-            .check(&later::encode(&command), u64::MAX, &Access::FULL)
+            .check(&wire::encode_operation(&operation), u64::MAX, &Access::FULL)
     };
     assert_eq!(
         check(
             &old,
-            LaterCommand::KeepVersions {
+            Operation::KeepVersions {
                 stream: name("kv"),
                 versions: 1
             }
@@ -73,25 +78,25 @@ fn versions_stay_only_with_the_feature_and_without_limits_of_the_user() {
         Err(GroupOutcome::Invalid)
     );
     assert_eq!(
-        check(&limited, LaterCommand::TrimHistory { bytes: 1 }),
+        check(&limited, Operation::TrimHistory { bytes: 1 }),
         Err(GroupOutcome::Invalid),
         "only the leader proposes it"
     );
     limited.create_log("log", StreamConfig::log(None));
     assert!(matches!(
         limited.keep_versions("log", 1),
-        RegionResult::Refused(RegionError::NotATable { .. })
+        Err(Refusal::NotATable { .. })
     ));
     assert!(matches!(
         limited.keep_versions("kv", MAX_VERSIONS + 1),
-        RegionResult::Refused(RegionError::TooLarge { .. })
+        Err(Refusal::TooLarge { .. })
     ));
 }
 
 #[test]
 fn a_former_state_is_unknown_after_its_history_was_removed_or_undone() {
     let mut region = TestRegion::upgraded();
-    region.keep_versions("kv", 0);
+    region.keep_versions("kv", 0).unwrap();
     let [first, second] = ["1", "2"].map(|body| region.put("kv", "a", body));
     assert_eq!(region.keys_at(first).unwrap()[0].body, "1");
     region.wait(HOUR);
@@ -114,13 +119,15 @@ fn a_former_state_is_unknown_after_its_history_was_removed_or_undone() {
 fn a_new_leader_adds_little_more_than_the_time_without_one_to_a_lifetime() {
     for (lifetime_ms, max_added, max_commands) in [(12_000, 1_000, 12), (24 * HOUR, HOUR / 5, 50)] {
         let mut region = TestRegion::new();
-        region.write(
-            "kv",
-            vec![NewRecord {
-                lifetime_ms: Some(lifetime_ms),
-                ..record("a", "")
-            }],
-        );
+        region
+            .write(
+                "kv",
+                vec![NewRecord {
+                    lifetime_ms: Some(lifetime_ms),
+                    ..record("a", "")
+                }],
+            )
+            .unwrap();
         let end = region.now + lifetime_ms;
         let step = lifetime_ms / 1_200;
         let mut commands = 0;
@@ -134,7 +141,7 @@ fn a_new_leader_adds_little_more_than_the_time_without_one_to_a_lifetime() {
             region.wait(step);
         }
         region.now += 2_000;
-        region.apply(RegionCommand::BeginTerm);
+        region.apply(Operation::BeginTerm {}).unwrap();
         let table = region.region.data.streams.find(&name("kv")).unwrap();
         let added = table
             .load(table.stored(&subject("a")).unwrap().unwrap())

@@ -42,7 +42,7 @@ fn a_reader_of_instances_gets_other_keys_only_if_it_names_them() {
 fn a_lock_does_not_end_the_wait_of_a_reader_of_instances() {
     let mut test = registry();
     let from = ReadStart::After(test.put(REGISTRY, "srv/db/b", "1"));
-    let query = RegionQuery::Records {
+    let query = Query::Records {
         stream: name(REGISTRY),
         filter: select("srv/*/*//*"),
         from,
@@ -65,7 +65,8 @@ fn a_reader_of_the_instances_of_a_host_sees_them_end_and_move_away() {
 
     test.put(REGISTRY, "srv/radar/moves", "ship2:81");
     for key in ["srv/radar/ends", "srv/radar/moves", "srv/radar/other"] {
-        test.write(REGISTRY, vec![NewRecord::deletion(subject(key))]);
+        test.write(REGISTRY, vec![NewRecord::deletion(subject(key))])
+            .unwrap();
     }
     assert_eq!(
         test.read(REGISTRY, "srv/*/*//@ship1", from).0,
@@ -79,7 +80,8 @@ fn a_ship_hears_nothing_of_the_private_instances_of_another_one() {
     let from = ReadStart::After(test.put(REGISTRY, "srv/pump/a", r#"{"@private_to":"aurora"}"#));
     test.put(REGISTRY, "srv/pump/b", r#"{"@private_to":"aurora2"}"#);
     for key in ["srv/pump/a", "srv/pump/b", "srv/db/a"] {
-        test.write(REGISTRY, vec![NewRecord::deletion(subject(key))]);
+        test.write(REGISTRY, vec![NewRecord::deletion(subject(key))])
+            .unwrap();
     }
     assert_eq!(
         test.read(REGISTRY, "srv/*/*//*,!aurora", from).0,

@@ -1,7 +1,8 @@
 //! Subjects beyond the limits of the released versions.
 
 use super::*;
-use crate::later::{LaterAnswer, LaterQuery, Step, Transaction, Value};
+use crate::later::{Step, Transaction, Value};
+use crate::request::wire;
 
 /// Keys of 4 KiB: with one part, with 2,048 parts, and with the longest stored forms of spaces and
 /// of slashes.
@@ -14,8 +15,8 @@ fn longest_keys() -> [String; 4] {
     ]
 }
 
-fn needs_feature(error: &RegionError) -> bool {
-    matches!(error, RegionError::InvalidSubject { reason, .. } if reason.contains("records-3"))
+fn needs_feature(refusal: &Refusal) -> bool {
+    matches!(refusal, Refusal::InvalidSubject { reason, .. } if reason.contains("records-3"))
 }
 
 #[test]
@@ -78,26 +79,26 @@ fn without_the_feature_no_command_stores_a_long_subject() {
         };
         let steps = vec![(key.clone(), Step::Set(Value::default(), None))];
         let commands = [
-            codec::encode(&RegionCommand::Write {
+            wire::encode_operation(&Operation::Write {
                 stream: name("kv"),
-                records: vec![record(&key, "")],
+                records: vec![record(&key, "")].into(),
                 author: "test".into(),
                 batch: None,
             }),
-            codec::encode(&RegionCommand::ConfigureConsumer {
+            wire::encode_operation(&Operation::ConfigureConsumer {
                 stream: name("kv"),
                 consumer: name("c"),
                 config,
                 start: None,
             }),
-            later::encode(&LaterCommand::Transact(
-                Transaction {
+            wire::encode_operation(&Operation::Transact {
+                transaction: Transaction {
                     table: name("kv"),
                     steps,
                     returns_keys: false,
                 },
-                "test".into(),
-            )),
+                author: "test".into(),
+            }),
         ];
         for (number, command) in commands.iter().enumerate() {
             // A transaction has its keys as plain texts, which every version decodes.
@@ -106,14 +107,12 @@ fn without_the_feature_no_command_stores_a_long_subject() {
                 test.region.check(command, u64::MAX, &Access::FULL).is_err(),
                 is_undecodable
             );
-            let refusal =
-                later::refusal_of_long_subject(command).unwrap_or_else(
-                    || match later::decode_result(&test.region.apply(command, Timestamp(test.now)))
-                    {
-                        Some((RegionResult::Refused(error), _)) => error,
-                        result => panic!("{result:?}"),
-                    },
-                );
+            let refusal = match later::refusal_of_long_subject(command) {
+                Some(error) => Refusal::from(error),
+                None => {
+                    decode_result(&test.region.apply(command, Timestamp(test.now))).unwrap_err()
+                }
+            };
             assert!(needs_feature(&refusal), "{refusal}");
         }
     }
@@ -132,7 +131,7 @@ fn a_write_of_a_deep_key_wakes_the_readers_of_each_folder_with_few_topics() {
     assert!(changed.len() < 50, "{} topics", changed.len());
     let folders = [0, 1, 39, 40, 41, 2_047].map(|depth| "a/".repeat(depth) + ">");
     for filter in folders.iter().chain([&key]) {
-        let query = RegionQuery::Records {
+        let query = Query::Records {
             stream: name("kv"),
             filter: select(filter),
             from: ReadStart::Oldest,
@@ -141,7 +140,7 @@ fn a_write_of_a_deep_key_wakes_the_readers_of_each_folder_with_few_topics() {
         };
         assert!(
             test.region
-                .topics(&query)
+                .topics_of(&query)
                 .iter()
                 .any(|topic| changed.contains(topic)),
             "{} bytes",
@@ -156,13 +155,13 @@ fn a_page_of_a_folder_with_long_names_fits_in_an_answer() {
     for number in 0..300 {
         test.put("kv", &format!("{number:04096}"), "");
     }
-    let query = LaterQuery::Folder {
+    let query = Query::ListFolder {
         stream: name("kv"),
         prefix: String::new(),
         after: String::new(),
         limit: 1_000,
     };
-    let LaterAnswer::Folder(page) = test.ask_later(query) else {
+    let Some(Ok(Reply::Folder(page))) = test.ask(query, false) else {
         panic!("no folder")
     };
     assert_eq!(page.names.len(), 256);
@@ -180,7 +179,8 @@ fn each_map_counts_its_long_keys_for_the_limit_of_memory() {
                     lifetime_ms: Some(60_000),
                     ..record(&key, "")
                 }],
-            );
+            )
+            .unwrap();
         }
     }
     for ((_, place), map) in test.region.data.streams.maps() {

@@ -1,4 +1,4 @@
-//! Disks that return the wrong blocks, with right checksums.
+//! Disks that return the wrong blocks, with correct checksums.
 
 use hivemind_types::testing::Format;
 
@@ -39,7 +39,7 @@ impl Sample {
         if letter != "a" {
             records.reverse();
         }
-        test.write(stream, records);
+        test.write(stream, records).unwrap();
         test.settle();
         Sample {
             written: test.encoded(),
@@ -199,11 +199,14 @@ fn no_merge_or_backup_copies_a_wrong_block() {
     for layout in LAYOUTS {
         let mut sample = Sample::new(layout, "kv", "a");
         // With removed entries, a backup encodes the files again.
-        sample.test.apply_later(&LaterCommand::Purge {
-            stream: name("kv"),
-            key: subject("k20"),
-            author: "test".into(),
-        });
+        sample
+            .test
+            .apply_unchecked(&Operation::Purge {
+                stream: name("kv"),
+                key: subject("k20"),
+                author: "test".into(),
+            })
+            .unwrap();
         for (id, bytes) in sample.faults() {
             let mut voter = sample.started();
             voter.files.overwrite(&id, 0, &bytes);

@@ -37,23 +37,39 @@ use hivemind_types::wire::{codec, feature};
 
 use super::*;
 use crate::access::Access;
-use crate::later::LaterCommand;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
-use crate::request::Rules;
-use crate::request::reply::MAX_REPLY_BYTES;
+use crate::request::{Fetched, Operation, Page, Query, Refusal, Reply, Rules, Written, released};
 use crate::storage::{Files, Layout, MemoryFiles};
 use crate::store::FileBacked;
 use crate::stream::Stream;
 
 impl RegionState {
+    /// `None`: the query must wait. Then it remembers how far it has searched.
     fn decoded_answer(
         &self,
-        query: &mut RegionQuery,
+        query: &mut Query,
         may_wait: bool,
-    ) -> Result<Option<RegionAnswer>, store::ReadError> {
-        let answer = self.try_answer(query, may_wait, &Access::FULL)?;
-        Ok(answer
-            .map(|answer| codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")))
+    ) -> Result<Option<Result<Reply, Refusal>>, store::ReadError> {
+        // The released trait takes the queries of the first release in their released shape, and
+        // all others as bytes.
+        let bytes = match released::first_query(query.clone()) {
+            Some(mut first) => {
+                let bytes = self.try_answer(&mut first, may_wait, &Access::FULL)?;
+                *query = first.into();
+                bytes
+            }
+            None => {
+                let encoded = request::wire::encode_query(query);
+                let bytes = self.try_answer_later(&encoded, &Access::FULL)?;
+                Some(bytes.expect("queries decode"))
+            }
+        };
+        Ok(bytes.map(|bytes| request::wire::decode_answer(query, &bytes).expect("replies decode")))
+    }
+
+    /// The topics whose changes wake a query that waits.
+    fn topics_of(&self, query: &Query) -> Vec<RegionTopic> {
+        self.topics(&released::first_query(query.clone()).expect("a query that can wait"))
     }
 }
 
@@ -115,20 +131,17 @@ impl TestRegion {
         }
     }
 
-    fn keep_versions(&mut self, stream: &str, versions: u32) -> RegionResult {
-        self.apply_later(&LaterCommand::KeepVersions {
+    fn keep_versions(&mut self, stream: &str, versions: u32) -> Result<Reply, Refusal> {
+        self.apply_unchecked(&Operation::KeepVersions {
             stream: name(stream),
             versions,
         })
     }
 
-    fn apply_later(&mut self, command: &LaterCommand) -> RegionResult {
-        codec::decode::<RegionResult, 4096>(
-            &self
-                .region
-                .apply(&later::encode(command), Timestamp(self.now)),
-        )
-        .expect("results decode")
+    /// Applies an operation without the checks of the leader.
+    fn apply_unchecked(&mut self, operation: &Operation) -> Result<Reply, Refusal> {
+        let command = request::wire::encode_operation(operation);
+        decode_result(&self.region.apply(&command, Timestamp(self.now)))
     }
 
     /// The keys of the table `kv` at a revision, read in pages of two. `None`: the history does not
@@ -137,20 +150,21 @@ impl TestRegion {
         let mut found: Vec<Arc<Record>> = Vec::new();
         loop {
             let after = found.last().map(|record| record.subject.clone());
-            let query = RegionQuery::Newest {
+            let query = Query::Newest {
                 stream: name(DEFAULT_TABLE),
                 filter: select(">"),
                 prefix: String::new(),
                 after,
                 limit: 2,
             };
-            let answer = self.ask_later(later::LaterQuery::At { revision, query });
-            let later::LaterAnswer::Answer(RegionAnswer::Records {
+            let query = Box::new(query);
+            let answer = self.ask(Query::At { revision, query }, false);
+            let Some(Ok(Reply::Page(Page {
                 records,
                 through,
                 has_gap,
                 has_more,
-            }) = answer
+            }))) = answer
             else {
                 panic!("{answer:?}")
             };
@@ -162,28 +176,19 @@ impl TestRegion {
         }
     }
 
-    fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        match self
-            .region
-            .check(&codec::encode(&command), u64::MAX, &Access::FULL)
-        {
-            Err(GroupOutcome::Denied { result }) => {
-                return codec::decode::<RegionResult, 4096>(&result).expect("results decode");
-            }
-            checked => {
-                assert!(
-                    checked.is_ok()
-                        || request::Operation::from(command.clone()).needed_right()
-                            == request::NeededRight::Leader,
-                    "{checked:?}"
-                )
-            }
+    /// Checks an operation as the leader does, and applies it unless that refuses it.
+    fn apply(&mut self, operation: Operation) -> Result<Reply, Refusal> {
+        let command = request::wire::encode_operation(&operation);
+        match self.region.check(&command, u64::MAX, &Access::FULL) {
+            Err(GroupOutcome::Denied { result }) => return decode_result(&result),
+            checked => assert!(
+                checked.is_ok() || operation.needed_right() == request::NeededRight::Leader,
+                "{checked:?}"
+            ),
         }
-        let result = self
-            .region
-            .apply(&codec::encode(&command), Timestamp(self.now));
+        let result = self.region.apply(&command, Timestamp(self.now));
         self.region.data.streams.debug_assert_invariants();
-        codec::decode::<RegionResult, 4096>(&result).expect("results decode")
+        decode_result(&result)
     }
 
     /// Lets time pass, and does what the leader does.
@@ -199,12 +204,11 @@ impl TestRegion {
         );
     }
 
-    fn write(&mut self, stream: &str, records: Vec<NewRecord>) -> RegionResult {
-        let author = Arc::from("test");
-        self.apply(RegionCommand::Write {
+    fn write(&mut self, stream: &str, records: Vec<NewRecord>) -> Result<Reply, Refusal> {
+        self.apply(Operation::Write {
             stream: name(stream),
-            records,
-            author,
+            records: records.into(),
+            author: "test".into(),
             batch: None,
         })
     }
@@ -212,37 +216,29 @@ impl TestRegion {
     /// Writes one record. Returns its revision.
     fn put(&mut self, stream: &str, subject: &str, body: &str) -> Revision {
         match self.write(stream, vec![record(subject, body)]) {
-            RegionResult::Written { first, written: 1 } => first,
+            Ok(Reply::Written(Written { first, count: 1 })) => first,
             result => panic!("{result:?}"),
         }
     }
 
     fn create_log(&mut self, stream: &str, config: StreamConfig) {
         assert_eq!(
-            self.apply(RegionCommand::ConfigureStream {
+            self.apply(Operation::ConfigureStream {
                 stream: name(stream),
                 config,
                 is_new: true
             }),
-            RegionResult::Done
+            Ok(Reply::Done)
         );
     }
 
-    fn ask(&self, mut query: RegionQuery, may_wait: bool) -> Option<RegionAnswer> {
+    fn ask(&self, mut query: Query, may_wait: bool) -> Option<Result<Reply, Refusal>> {
         self.region.decoded_answer(&mut query, may_wait).unwrap()
-    }
-
-    fn ask_later(&self, query: later::LaterQuery) -> later::LaterAnswer {
-        let answer = self
-            .region
-            .answer_later(&later::encode(&query), &Access::FULL)
-            .expect("queries decode");
-        codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("answers decode")
     }
 
     /// The records after a position as `subject=body`, and whether there is a gap.
     fn read(&self, stream: &str, filter: &str, from: ReadStart) -> (Vec<String>, bool) {
-        let query = RegionQuery::Records {
+        let query = Query::Records {
             stream: name(stream),
             filter: select(filter),
             from,
@@ -250,16 +246,16 @@ impl TestRegion {
             wait: false,
         };
         match self.ask(query, false) {
-            Some(RegionAnswer::Records {
+            Some(Ok(Reply::Page(Page {
                 records, has_gap, ..
-            }) => (records.iter().map(|record| text(record)).collect(), has_gap),
+            }))) => (records.iter().map(|record| text(record)).collect(), has_gap),
             answer => panic!("{answer:?}"),
         }
     }
 
     /// The newest records.
     fn newest(&self, stream: &str, filter: &str) -> Vec<String> {
-        let query = RegionQuery::Newest {
+        let query = Query::Newest {
             stream: name(stream),
             filter: select(filter),
             prefix: String::new(),
@@ -267,7 +263,7 @@ impl TestRegion {
             limit: 1000,
         };
         match self.ask(query, false) {
-            Some(RegionAnswer::Records { records, .. }) => {
+            Some(Ok(Reply::Page(Page { records, .. }))) => {
                 records.iter().map(|record| text(record)).collect()
             }
             answer => panic!("{answer:?}"),
@@ -300,6 +296,11 @@ impl TestRegion {
         );
         self.region = region;
     }
+}
+
+fn decode_result(bytes: &[u8]) -> Result<Reply, Refusal> {
+    assert!(bytes.len() <= 4096, "voters remember at most 4 KiB");
+    request::wire::decode_result(bytes).expect("results decode")
 }
 
 fn consumer_bytes(region: &RegionState) -> u64 {

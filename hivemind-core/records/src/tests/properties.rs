@@ -1,6 +1,6 @@
 //! Any sequence of commands, on a region that uses files and is reloaded from a snapshot now and
-//! then, and on a plain region. Both must give the same answers, and keep what the design promises
-//! about limits, tables and consumers.
+//! then, and on a plain region. Both must give the same responses, and keep what the design
+//! promises about limits, tables and consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +9,7 @@ use proptest::prelude::*;
 use hivemind_types::testing::seeds::share;
 
 use super::*;
+use crate::request::wire;
 
 const TABLE: &str = DEFAULT_TABLE;
 const LOG: &str = "log";
@@ -33,7 +34,7 @@ enum Step {
     Append {
         subjects: Vec<usize>,
     },
-    /// Gives the newest record of a subject a new lifetime.
+    /// Gives the newest record of a subject a new TTL.
     Renew {
         subject: usize,
         lifetime_ms: u64,
@@ -140,15 +141,16 @@ struct Readers {
 impl RegionState {
     /// The records that a new reader of the consumer gets.
     fn apply_fetch(mut self) -> Vec<Delivery> {
-        let fetch = RegionCommand::Fetch {
+        let fetch = Operation::Fetch {
             stream: name(LOG),
             consumer: name(CONSUMER),
             reader: "new".into(),
             settled: Vec::new(),
             max: 1,
+            with_records: false,
         };
-        let Some((RegionResult::Fetched { deliveries, .. }, _)) =
-            later::decode_result(&self.apply(&codec::encode(&fetch), self.data.last_time))
+        let Ok(Reply::Fetched(Fetched { deliveries, .. })) =
+            decode_result(&self.apply(&wire::encode_operation(&fetch), self.data.last_time))
         else {
             panic!("no consumer")
         };
@@ -185,18 +187,20 @@ impl Comparison {
             readers,
         };
         comparison.reloaded.use_files();
-        comparison.apply(RegionCommand::ConfigureStream {
-            stream: name(LOG),
-            config: StreamConfig::log(None),
-            is_new: true,
-        });
+        comparison
+            .apply(Operation::ConfigureStream {
+                stream: name(LOG),
+                config: StreamConfig::log(None),
+                is_new: true,
+            })
+            .unwrap();
         comparison.configure_consumer(None);
         comparison
     }
 
-    fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        let result = self.plain.apply(command.clone());
-        assert_eq!(self.reloaded.apply(command), result);
+    fn apply(&mut self, operation: Operation) -> Result<Reply, Refusal> {
+        let result = self.plain.apply(operation.clone());
+        assert_eq!(self.reloaded.apply(operation), result);
         result
     }
 
@@ -211,24 +215,25 @@ impl Comparison {
             filter: self.filter.clone(),
             ..config
         };
-        self.apply(RegionCommand::ConfigureConsumer {
+        self.apply(Operation::ConfigureConsumer {
             stream: name(LOG),
             consumer: name(CONSUMER),
             config,
             start,
-        });
+        })
+        .unwrap();
     }
 
     /// The queries that must wait now, with their topics.
-    fn waiting_queries(&self) -> Vec<(RegionQuery, Vec<RegionTopic>)> {
-        let records = |stream: &str, filter: &str| RegionQuery::Records {
+    fn waiting_queries(&self) -> Vec<(Query, Vec<RegionTopic>)> {
+        let records = |stream: &str, filter: &str| Query::Records {
             stream: name(stream),
             filter: select(filter),
             from: ReadStart::After(self.plain.region.revision()),
             limit: 1,
             wait: true,
         };
-        let consumer = RegionQuery::ConsumerReady {
+        let consumer = Query::ConsumerReady {
             stream: name(LOG),
             consumer: name(CONSUMER),
             scan: ConsumerScan::default(),
@@ -250,7 +255,7 @@ impl Comparison {
         });
         queries
             .into_iter()
-            .map(|query| (query.clone(), self.plain.region.topics(&query)))
+            .map(|query| (query.clone(), self.plain.region.topics_of(&query)))
             .collect()
     }
 
@@ -269,13 +274,13 @@ impl Comparison {
                 None => {}
                 // Records that nobody wants wake nobody. A reader of a consumer that is not caught
                 // up passes them after its timeout.
-                Some(RegionAnswer::Records {
+                Some(Ok(Reply::Page(Page {
                     records,
                     has_gap: true,
                     ..
-                }) if records.is_empty() => {}
-                Some(RegionAnswer::Ready { .. })
-                    if self.plain.region.clone().apply_fetch().is_empty() => {}
+                }))) if records.is_empty() => {}
+                Some(Ok(Reply::Ready(_))) if self.plain.region.clone().apply_fetch().is_empty() => {
+                }
                 Some(answer) => panic!("{query:?} would wait, but has the answer {answer:?}"),
             }
         }
@@ -296,13 +301,13 @@ impl Comparison {
                     .iter()
                     .map(|&subject| record(SUBJECTS[subject], "x"))
                     .collect();
-                let write = RegionCommand::Write {
+                let write = Operation::Write {
                     stream: name(LOG),
-                    records: records.clone(),
+                    records: records.clone().into(),
                     author: "test".into(),
                     batch: None,
                 };
-                if let RegionResult::Written { first, .. } = self.apply(write) {
+                if let Ok(Reply::Written(Written { first, .. })) = self.apply(write) {
                     let wanted = records
                         .iter()
                         .zip(first.0..)
@@ -317,7 +322,8 @@ impl Comparison {
             } => {
                 let about = SUBJECTS[subject];
                 let revision = self.newest(SUBJECTS[subject]);
-                self.apply(RegionCommand::Renew {
+                // It is refused if the key does not exist.
+                _ = self.apply(Operation::Renew {
                     stream: name(TABLE),
                     subject: super::subject(about),
                     revision,
@@ -337,7 +343,7 @@ impl Comparison {
                     max_records,
                     max_bytes,
                 };
-                self.apply(RegionCommand::ConfigureStream {
+                _ = self.apply(Operation::ConfigureStream {
                     stream,
                     config,
                     is_new: false,
@@ -416,16 +422,16 @@ impl Comparison {
             Change::Delete => NewRecord::deletion(subject(about)),
         };
         let records = vec![NewRecord { expected, ..new }];
-        match self.apply(RegionCommand::Write {
+        match self.apply(Operation::Write {
             stream: name(TABLE),
-            records,
+            records: records.into(),
             author: "test".into(),
             batch: None,
         }) {
-            RegionResult::Written { first, written } => {
+            Ok(Reply::Written(Written { first, count })) => {
                 assert!(is_expected);
                 assert_eq!(
-                    written == 0,
+                    count == 0,
                     matches!(change, Change::Delete) && self.newest(about) == Revision(0)
                 );
                 match change {
@@ -433,7 +439,7 @@ impl Comparison {
                     Change::Delete => drop(self.table.remove(about)),
                 }
             }
-            RegionResult::Refused(RegionError::Conflict { found, .. }) => {
+            Err(Refusal::Conflict { found, .. }) => {
                 assert!(!is_expected);
                 assert_eq!(found, self.newest(about));
             }
@@ -441,13 +447,12 @@ impl Comparison {
         }
     }
 
-    /// The time without a leader does not count for lifetimes, and for the timeouts of the
-    /// consumer.
+    /// The time without a leader does not count for TTLs, and for the timeouts of the consumer.
     fn lose_leader(&mut self, ms: u64) {
         let newest = |region: &TestRegion| region.newest(TABLE, ">");
         let before = newest(&self.plain);
         (self.plain.now, self.reloaded.now) = (self.plain.now + ms, self.reloaded.now + ms);
-        self.apply(RegionCommand::BeginTerm);
+        self.apply(Operation::BeginTerm {}).unwrap();
         for (_, until) in self.readers.held.iter_mut().flat_map(BTreeMap::values_mut) {
             *until += ms;
         }
@@ -456,9 +461,9 @@ impl Comparison {
         assert_eq!(newest(&self.plain), before);
     }
 
-    /// Lifetimes end only when time passes, and the table has the newest record of each subject.
+    /// TTLs end only when time passes, and the table has the newest record of each subject.
     fn check_table(&mut self) {
-        let query = RegionQuery::Newest {
+        let query = Query::Newest {
             stream: name(TABLE),
             filter: select(">"),
             prefix: String::new(),
@@ -467,7 +472,7 @@ impl Comparison {
         };
         let answer = self.plain.ask(query.clone(), false);
         assert_eq!(self.reloaded.ask(query, false), answer);
-        let Some(RegionAnswer::Records { records, .. }) = answer else {
+        let Some(Ok(Reply::Page(Page { records, .. }))) = answer else {
             panic!("{answer:?}")
         };
         let now = Timestamp(self.plain.now);
@@ -520,7 +525,7 @@ impl Comparison {
             let status = |region: &RegionState| {
                 region
                     .decoded_answer(
-                        &mut RegionQuery::Consumers {
+                        &mut Query::Consumers {
                             stream: name.clone(),
                         },
                         false,
@@ -528,16 +533,16 @@ impl Comparison {
                     .unwrap()
             };
             assert_eq!(status(region), status(&self.reloaded.region));
-            let all = RegionQuery::Records {
+            let all = Query::Records {
                 stream: name.clone(),
                 filter: select(">"),
                 from: ReadStart::Oldest,
                 limit: 1000,
                 wait: false,
             };
-            let Some(RegionAnswer::Records {
+            let Some(Ok(Reply::Page(Page {
                 records, through, ..
-            }) = region.decoded_answer(&mut all.clone(), false).unwrap()
+            }))) = region.decoded_answer(&mut all.clone(), false).unwrap()
             else {
                 panic!("no answer")
             };
@@ -615,14 +620,15 @@ impl Comparison {
         let stream = name(LOG);
         let consumer = name(CONSUMER);
         let reader_name = Arc::from(READERS[reader]);
-        let result = self.apply(RegionCommand::Fetch {
+        let result = self.apply(Operation::Fetch {
             stream,
             consumer,
             reader: reader_name,
             settled,
             max,
+            with_records: false,
         });
-        let RegionResult::Fetched { deliveries, .. } = result else {
+        let Ok(Reply::Fetched(Fetched { deliveries, .. })) = result else {
             panic!("{result:?}")
         };
         assert!(deliveries.len() <= usize::from(max));
@@ -667,21 +673,21 @@ impl Comparison {
     /// A consumer does not pass a record that is neither processed nor failed, unless the limits of
     /// the stream removed it, and it reports a gap.
     fn check_consumer(&mut self) {
-        let Some(RegionAnswer::Consumers(consumers)) = self
+        let Some(Ok(Reply::Consumers(consumers))) = self
             .plain
-            .ask(RegionQuery::Consumers { stream: name(LOG) }, false)
+            .ask(Query::Consumers { stream: name(LOG) }, false)
         else {
             panic!("no answer")
         };
         let ConsumerStatus { floor, gaps, .. } = &consumers[0];
         let failed = self.plain.ask(
-            RegionQuery::FailedRecords {
+            Query::FailedRecords {
                 stream: name(LOG),
                 consumer: name(CONSUMER),
             },
             false,
         );
-        let Some(RegionAnswer::FailedRecords(failed)) = failed else {
+        let Some(Ok(Reply::FailedRecords(failed))) = failed else {
             panic!("{failed:?}")
         };
         let held = self.readers.held.iter().flat_map(BTreeMap::values);

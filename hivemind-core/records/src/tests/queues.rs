@@ -8,10 +8,9 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 
 use crate::handlers::queued_writes;
-use crate::later::{self, LaterCommand};
 use crate::replicated_data::ReplicatedData as _;
 use crate::request::queue::{QueuedBatch, QueuedEvent};
-use crate::request::{Operation, Query, wire};
+use crate::request::{Operation, Query, Rules, wire};
 use crate::{RegionState, StreamConfig, StreamName, Subject};
 
 const DAY_MS: u64 = 86_400_000;
@@ -47,12 +46,11 @@ fn a_month_old_event_is_written_once_and_kept_from_its_arrival_also_after_a_snap
     let now = Timestamp(31 * DAY_MS);
     let log = StreamName::new("log").unwrap();
     let mut region = RegionState::new();
-    for command in [
-        LaterCommand::Upgrade,
-        LaterCommand::BeginSessions,
-        LaterCommand::BeginPacing,
-    ] {
-        region.apply(&later::encode(&command), now);
+    for rules in [Rules::Versions, Rules::Sessions, Rules::Records3] {
+        region.apply(
+            &wire::encode_operation(&Operation::BeginRules { rules }),
+            now,
+        );
     }
     region
         .data

@@ -137,12 +137,13 @@ pub(super) fn voters<const N: usize>() -> [TestRegion; N] {
             max_records: Some(30),
             ..StreamConfig::table()
         };
-        test.apply(RegionCommand::ConfigureStream {
+        test.apply(Operation::ConfigureStream {
             stream: name("kv"),
             config,
             is_new: false,
-        });
-        test.keep_versions("kv", 1);
+        })
+        .unwrap();
+        test.keep_versions("kv", 1).unwrap();
         test
     })
 }
@@ -161,7 +162,8 @@ pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng)
         let kind = rng.below(12);
         for voter in &mut *voters {
             voter.now = now;
-            match kind {
+            // A renewal is refused if the key does not exist.
+            _ = match kind {
                 0..3 => voter.write("log", vec![new.clone()]),
                 3..6 => voter.write("kv", vec![new.clone()]),
                 6..8 => voter.write(
@@ -172,13 +174,13 @@ pub(super) fn work(voters: &mut [&mut TestRegion], commands: u32, rng: &mut Rng)
                     }],
                 ),
                 8 => voter.write("kv", vec![NewRecord::deletion(subject(&key))]),
-                9 => voter.apply(RegionCommand::Expire),
+                9 => voter.apply(Operation::Expire {}),
                 _ => {
                     let revision = voter.region.data.streams[&name("kv")]
                         .newest_revision(&subject(&key))
                         .unwrap()
                         .unwrap_or_default();
-                    voter.apply(RegionCommand::Renew {
+                    voter.apply(Operation::Renew {
                         stream: name("kv"),
                         subject: subject(&key),
                         revision,
@@ -415,7 +417,7 @@ fn catching_up_fetches_only_the_range_of_a_wrong_record_and_nothing_for_a_wrong_
     }
 }
 
-/// Mostly the right answer, and otherwise one to an earlier request.
+/// Mostly the correct response, and otherwise one to an earlier request.
 fn confused_answer(
     voter: &mut TestRegion,
     question: &Question,

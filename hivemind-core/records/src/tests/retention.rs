@@ -47,11 +47,12 @@ impl TestRegion {
             max_age_ms: None,
             max_bytes: None,
         };
-        self.apply(RegionCommand::ConfigureStream {
+        self.apply(Operation::ConfigureStream {
             stream: name("kv"),
             config,
             is_new: false,
-        });
+        })
+        .unwrap();
     }
 
     fn records_in_table(&self) -> u64 {
@@ -64,7 +65,8 @@ impl TestRegion {
             (0..500)
                 .map(|key| record(&format!("k{key}"), "x"))
                 .collect(),
-        );
+        )
+        .unwrap();
     }
 }
 
@@ -74,7 +76,8 @@ fn with_removed_secret() -> TestRegion {
     test.limit_history(Some(0));
     test.put("kv", "password", SECRET);
     test.append("kv", 0..60);
-    test.write("kv", vec![NewRecord::deletion(subject("password"))]);
+    test.write("kv", vec![NewRecord::deletion(subject("password"))])
+        .unwrap();
     test.settle();
     assert!(test.has_on_disk(SECRET));
     test
@@ -104,16 +107,16 @@ fn a_purge_erases_all_values_at_once_even_after_a_restart() {
     test.put("kv", "password", SECRET);
     test.append("kv", 60..80);
     test.put("kv", "password", SECRET);
-    let purge = LaterCommand::Purge {
+    let purge = Operation::Purge {
         stream: name("kv"),
         key: subject("password"),
         author: "test".into(),
     };
     assert!(matches!(
-        test.apply_later(&purge),
-        RegionResult::Written { written: 2, .. }
+        test.apply_unchecked(&purge),
+        Ok(Reply::Written(Written { count: 2, .. }))
     ));
-    assert_eq!(test.apply_later(&purge), RegionResult::Done);
+    assert_eq!(test.apply_unchecked(&purge), Ok(Reply::Done));
     test.restart();
     test.settle();
     assert!(!test.has_on_disk(SECRET) && test.region.take_outdated());
@@ -136,7 +139,8 @@ fn deleting_a_third_frees_a_short_disk() {
             .step_by(3)
             .map(|number| NewRecord::deletion(subject(&format!("s{number}"))))
             .collect(),
-    );
+    )
+    .unwrap();
     // The disk has no space for all new files at once.
     for _ in 0..3 {
         test.now += 2_000;
@@ -160,7 +164,7 @@ fn new_limits_are_reached_in_steps_and_a_write_does_only_its_share() {
     assert_eq!(test.records_in_table(), 20_500 - 8_192);
     test.put("kv", "k1", "x");
     assert_eq!(test.records_in_table(), 20_500 - 8_192 + 1 - 2);
-    test.apply(RegionCommand::Expire);
+    test.apply(Operation::Expire {}).unwrap();
     test.wait(0);
     assert_eq!(test.records_in_table(), 2_500);
 
@@ -197,7 +201,8 @@ fn a_history_is_swept_in_short_steps_unless_the_writes_are_very_fast() {
         (0..100)
             .map(|key| record(&format!("k{key}"), "y"))
             .collect(),
-    );
+    )
+    .unwrap();
     test.wait(5);
     assert_eq!(test.records_in_table(), 2_600);
     test.wait(45);

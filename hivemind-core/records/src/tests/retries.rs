@@ -1,44 +1,43 @@
-//! Receipts, and the whole results of transactions.
+//! Idempotency records, and the whole results of transactions.
 
 use super::*;
 use crate::later::{RequestKey, RequestStep, Sender, Step, Transaction};
+use crate::request::wire;
 
 fn step(key: u32) -> RequestStep {
     RequestKey::new(Sender::Anyone, &[&key.to_be_bytes()]).first_step(0)
 }
 
-fn once(step: RequestStep, command: Vec<u8>) -> Vec<u8> {
-    later::encode(&LaterCommand::Once {
+fn once(step: RequestStep, operation: Operation) -> Operation {
+    Operation::Once {
         step,
         answer: None,
-        command: command.into(),
-    })
+        operation: Box::new(operation),
+    }
 }
 
-fn append() -> Vec<u8> {
-    codec::encode(&RegionCommand::Write {
+fn append() -> Operation {
+    Operation::Write {
         stream: name("log"),
-        records: vec![record("a", "")],
+        records: vec![record("a", "")].into(),
         author: "test".into(),
         batch: None,
-    })
+    }
 }
 
 impl TestRegion {
     fn is_repeated(&mut self, step: RequestStep) -> bool {
-        later::first_result(
-            &self
-                .region
-                .apply(&once(step, append()), Timestamp(self.now)),
-        )
-        .is_some()
+        let command = wire::encode_operation(&once(step, append()));
+        wire::first_result(&self.region.apply(&command, Timestamp(self.now))).is_some()
     }
 
     /// The values in the result of a transaction, as a voter would send it now.
     fn values_in(&self, result: &[u8]) -> Vec<String> {
         let whole = self.region.complete_result(result).unwrap();
-        let (_, outcome) =
-            later::decode_outcome(later::first_result(&whole).unwrap_or(&whole)).unwrap();
+        let result = wire::decode_result(wire::first_result(&whole).unwrap_or(&whole));
+        let Some(Ok(Reply::Transacted { outcome, .. })) = result else {
+            panic!("{result:?}")
+        };
         outcome
             .returned
             .iter()
@@ -54,7 +53,7 @@ fn a_receipt_lasts_a_minute_with_a_leader_however_many_follow() {
     test.create_log("log", StreamConfig::log(None));
     assert!((0..33_000).all(|key| !test.is_repeated(step(key))));
     test.now += 3_600_000;
-    test.apply(RegionCommand::BeginTerm);
+    test.apply(Operation::BeginTerm {}).unwrap();
     test.wait(59_000);
     assert!(!test.is_repeated(step(u32::MAX)));
     test.reload();
@@ -80,7 +79,7 @@ fn only_a_later_attempt_of_the_same_request_replaces_a_refusal() {
     assert_eq!(test.read("log", ">", ReadStart::Oldest).0, ["a="]);
     assert_eq!(
         test.region.check(
-            &once(step(2), once(step(3), append())),
+            &wire::encode_operation(&once(step(2), once(step(3), append()))),
             u64::MAX,
             &Access::FULL
         ),
@@ -103,18 +102,17 @@ fn a_transaction_returns_the_values_that_its_table_has_dropped_but_no_backup_has
         (String::new(), Step::List),
         (String::new(), Step::DeleteAll),
     ];
-    let take = later::encode(&LaterCommand::Transact(
-        Transaction {
+    let take = Operation::Transact {
+        transaction: Transaction {
             table: name("jobs"),
             steps,
             returns_keys: true,
         },
-        "test".into(),
-    ));
+        author: "test".into(),
+    };
+    let command = wire::encode_operation(&once(step(1), take));
     for _ in 0..2 {
-        let result = test
-            .region
-            .apply(&once(step(1), take.clone()), Timestamp(test.now));
+        let result = test.region.apply(&command, Timestamp(test.now));
         test.put("jobs", "b", "later");
         test.reload();
         assert_eq!(test.values_in(&result), ["a=secret"]);
@@ -123,7 +121,7 @@ fn a_transaction_returns_the_values_that_its_table_has_dropped_but_no_backup_has
     let erasures: [fn(&mut TestRegion); 3] = [
         |test| drop(test.region.prepare_backup().unwrap()),
         |test| {
-            drop(test.apply_later(&LaterCommand::Purge {
+            drop(test.apply_unchecked(&Operation::Purge {
                 stream: name("jobs"),
                 key: subject("a"),
                 author: "test".into(),

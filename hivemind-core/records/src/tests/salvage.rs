@@ -9,6 +9,7 @@ use crate::later::{
     Condition, Failure, Session, SessionCommand, SessionId, Step, Transaction, Value,
 };
 use crate::repair::Situation;
+use crate::request::wire;
 
 /// A value that is outside its block, so that it is lost alone.
 const DOOMED: &str = "doomed value, which has more than 32 bytes";
@@ -41,9 +42,9 @@ impl TestRegion {
         backup.region
     }
 
-    fn give_up_command(&self) -> LaterCommand {
+    fn give_up_command(&self) -> Operation {
         let loss = self.region.losses().next().unwrap();
-        LaterCommand::GiveUpLost {
+        Operation::GiveUpLost {
             stream: loss.stream,
             revisions: loss.revisions,
         }
@@ -51,8 +52,8 @@ impl TestRegion {
 
     fn give_up(&mut self) {
         assert_eq!(
-            self.apply_later(&self.give_up_command()),
-            RegionResult::Done
+            self.apply_unchecked(&self.give_up_command()),
+            Ok(Reply::Done)
         );
         assert_eq!(self.region.problems("global", u64::MAX), [""; 0]);
         self.restart();
@@ -60,16 +61,16 @@ impl TestRegion {
         self.reload();
     }
 
-    fn fails_as_lost(&self, query: RegionQuery) -> bool {
-        matches!(self.ask(query, false), Some(RegionAnswer::Refused(error)) if error.is_about_lost_records())
+    fn fails_as_lost(&self, query: Query) -> bool {
+        matches!(self.ask(query, false), Some(Err(Refusal::LostRecords(_))))
     }
 
     fn fetch_from_log(&mut self) -> (usize, bool) {
-        let RegionResult::Fetched {
+        let Ok(Reply::Fetched(Fetched {
             deliveries,
             has_gap,
             ..
-        } = self.apply(fetch())
+        })) = self.apply(fetch())
         else {
             panic!("no delivery")
         };
@@ -77,18 +78,19 @@ impl TestRegion {
     }
 }
 
-fn fetch() -> RegionCommand {
-    RegionCommand::Fetch {
+fn fetch() -> Operation {
+    Operation::Fetch {
         stream: name("log"),
         consumer: name("c"),
         reader: "r".into(),
         settled: Vec::new(),
         max: 5,
+        with_records: false,
     }
 }
 
-fn get(key: &str) -> RegionQuery {
-    RegionQuery::Newest {
+fn get(key: &str) -> Query {
+    Query::Newest {
         stream: name("kv"),
         filter: select(key),
         prefix: String::new(),
@@ -101,12 +103,13 @@ fn get(key: &str) -> RegionQuery {
 fn readers_of_a_log_stop_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
     let mut test = TestRegion::with_files();
     test.create_log("log", StreamConfig::log(None));
-    test.apply(RegionCommand::ConfigureConsumer {
+    test.apply(Operation::ConfigureConsumer {
         stream: name("log"),
         consumer: name("c"),
         config: ConsumerConfig::default(),
         start: None,
-    });
+    })
+    .unwrap();
     let before = test.put("log", "a", "before");
     let lost = test.put("log", "a", DOOMED);
     test.lose_doomed("log");
@@ -118,7 +121,7 @@ fn readers_of_a_log_stop_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
         test.read("log", ">", ReadStart::Oldest),
         (vec!["a=before".to_owned()], false)
     );
-    assert!(test.fails_as_lost(RegionQuery::Records {
+    assert!(test.fails_as_lost(Query::Records {
         stream: name("log"),
         filter: select(">"),
         from: ReadStart::After(before),
@@ -126,9 +129,7 @@ fn readers_of_a_log_stop_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
         wait: false
     }));
     assert_eq!(test.fetch_from_log(), (1, false));
-    assert!(
-        matches!(test.apply(fetch()), RegionResult::Refused(error) if error.is_about_lost_records())
-    );
+    assert!(matches!(test.apply(fetch()), Err(Refusal::LostRecords(_))));
     test.put("log", "b", "later");
     test.give_up();
     assert!(test.read("log", ">", ReadStart::After(before)).1);
@@ -169,7 +170,8 @@ fn what_is_given_up_stays_protected_and_locked() {
                 ..Session::default()
             },
             None,
-        ));
+        ))
+        .unwrap();
     }
     test.put("kv", ".protected//secrets", DOOMED);
     test.write(
@@ -178,7 +180,8 @@ fn what_is_given_up_stays_protected_and_locked() {
             lifetime_ms: Some(60_000),
             ..record("lease", DOOMED)
         }],
-    );
+    )
+    .unwrap();
     test.transact(&[(
         "lock",
         Step::Acquire(
@@ -192,7 +195,7 @@ fn what_is_given_up_stays_protected_and_locked() {
     .unwrap();
     test.lose_doomed("kv");
     while test.region.losses().count() > 1 {
-        test.apply_later(&test.give_up_command());
+        test.apply_unchecked(&test.give_up_command()).unwrap();
     }
     test.give_up();
     assert_eq!(
@@ -209,13 +212,10 @@ fn what_is_given_up_stays_protected_and_locked() {
     }];
     assert!(matches!(
         test.write("kv", take.clone()),
-        RegionResult::Refused(RegionError::Conflict { .. })
+        Err(Refusal::Conflict { .. })
     ));
     test.wait(60_000);
-    assert!(matches!(
-        test.write("kv", take),
-        RegionResult::Written { .. }
-    ));
+    assert!(matches!(test.write("kv", take), Ok(Reply::Written(_))));
 }
 
 #[test]
@@ -230,7 +230,8 @@ fn a_lost_key_can_be_written_and_ends_with_its_lifetime() {
                 ..record("lease", DOOMED)
             },
         ],
-    );
+    )
+    .unwrap();
     test.lose_doomed("kv");
     test.transact(&[(
         "a",
@@ -258,11 +259,11 @@ fn a_loss_stays_a_loss_in_a_backup_and_an_older_backup_ends_it() {
     let mut wanted = restored.region.losses().next().unwrap().revisions;
     let entries = older.entries_for_salvage(&name("kv"), &mut wanted).unwrap();
     assert!(matches!(
-        restored.apply_later(&LaterCommand::RestoreLost {
+        restored.apply_unchecked(&Operation::RestoreLost {
             stream: name("kv"),
             entries
         }),
-        RegionResult::Written { written: 1, .. }
+        Ok(Reply::Written(Written { count: 1, .. }))
     ));
     assert_eq!(restored.newest("kv", "a"), [format!("a={DOOMED}")]);
     assert!(wanted.is_empty() && !restored.region.data.streams.has_unreadable_records());
@@ -274,7 +275,7 @@ fn a_salvage_waits_for_every_voter() {
     test.put("kv", "a", DOOMED);
     test.lose_doomed("kv");
     let mut repair = test.repair_from(&mut []);
-    let command = later::encode(&test.give_up_command());
+    let command = wire::encode_operation(&test.give_up_command());
     for voters in [BTreeSet::from([NodeId::from_u64(2)]), BTreeSet::new()] {
         for _ in 0..10 {
             test.now += 1_000;
@@ -298,7 +299,8 @@ fn acknowledged_commands_write_the_same_without_a_lost_value() {
         body: text.into(),
         flags: 0,
     };
-    test.session(SessionCommand::Create(holder, Session::default(), None));
+    test.session(SessionCommand::Create(holder, Session::default(), None))
+        .unwrap();
     test.transact(&[
         ("lock", Step::Acquire(value(DOOMED), holder)),
         ("b", Step::Set(value(DOOMED), None)),
@@ -316,14 +318,14 @@ fn acknowledged_commands_write_the_same_without_a_lost_value() {
             .iter()
             .map(|(key, step)| ((*key).to_owned(), step.clone()))
             .collect();
-        LaterCommand::Transact(
-            Transaction {
+        Operation::Transact {
+            transaction: Transaction {
                 table: name("kv"),
                 steps,
                 returns_keys: true,
             },
-            "test".into(),
-        )
+            author: "test".into(),
+        }
     };
     for (command, is_admitted) in [
         (
@@ -339,11 +341,15 @@ fn acknowledged_commands_write_the_same_without_a_lost_value() {
             true,
         ),
         (
-            LaterCommand::Session(SessionCommand::End(vec![holder]), "test".into()),
+            Operation::Session {
+                command: SessionCommand::End(vec![holder]),
+                author: "test".into(),
+                owner: None,
+            },
             true,
         ),
         (
-            LaterCommand::Purge {
+            Operation::Purge {
                 stream: name("kv"),
                 key: subject("lock"),
                 author: "test".into(),
@@ -351,7 +357,7 @@ fn acknowledged_commands_write_the_same_without_a_lost_value() {
             false,
         ),
     ] {
-        let encoded = later::encode(&command);
+        let encoded = wire::encode_operation(&command);
         assert_eq!(
             test.region.check(&encoded, u64::MAX, &Access::FULL).is_ok(),
             is_admitted,

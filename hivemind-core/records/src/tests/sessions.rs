@@ -6,6 +6,7 @@ use crate::later::{
     Value,
 };
 use crate::model::RevisionExt as _;
+use crate::request::wire;
 
 const ONE: SessionId = SessionId([1; 16]);
 const OTHER: SessionId = SessionId([2; 16]);
@@ -18,8 +19,12 @@ fn value(text: &'static str) -> Value {
 }
 
 impl TestRegion {
-    pub(super) fn session(&mut self, command: SessionCommand) -> RegionResult {
-        self.apply_later(&LaterCommand::Session(command, "test".into()))
+    pub(super) fn session(&mut self, command: SessionCommand) -> Result<Reply, Refusal> {
+        self.apply_unchecked(&Operation::Session {
+            command,
+            author: "test".into(),
+            owner: None,
+        })
     }
 
     /// The returned keys, or the failures.
@@ -31,18 +36,20 @@ impl TestRegion {
             .iter()
             .map(|(key, step)| ((*key).to_owned(), step.clone()))
             .collect();
-        let command = later::encode(&LaterCommand::Transact(
-            Transaction {
+        let command = wire::encode_operation(&Operation::Transact {
+            transaction: Transaction {
                 table: name("kv"),
                 steps,
                 returns_keys: true,
             },
-            "test".into(),
-        ));
+            author: "test".into(),
+        });
         let result = self.region.apply(&command, Timestamp(self.now));
         assert!(result.len() <= 4096, "voters remember at most 4 KiB");
-        let (_, outcome) =
-            later::decode_outcome(&self.region.complete_result(&result).unwrap_or(result)).unwrap();
+        let result = wire::decode_result(&self.region.complete_result(&result).unwrap_or(result));
+        let Some(Ok(Reply::Transacted { outcome, .. })) = result else {
+            panic!("{result:?}")
+        };
         let texts = outcome
             .returned
             .into_iter()
@@ -99,7 +106,8 @@ fn the_largest_result_fits() {
     test.write(
         "kv",
         (0..300).map(|key| record(&key.to_string(), "")).collect(),
-    );
+    )
+    .unwrap();
     assert_eq!(
         test.transact(&[("", Step::List), ("", Step::DeleteAll)])
             .unwrap()
@@ -126,8 +134,10 @@ fn the_end_of_a_session_frees_all_its_keys_after_the_delay_in_each_format() {
                 ..Session::default()
             },
             None,
-        ));
-        test.session(SessionCommand::Create(OTHER, Session::default(), None));
+        ))
+        .unwrap();
+        test.session(SessionCommand::Create(OTHER, Session::default(), None))
+            .unwrap();
         test.transact(&["a", "b", "gone"].map(|key| (key, Step::Acquire(value("1"), ONE))))
             .unwrap();
         let attributes = test.entries("a").entries[0].attributes;
@@ -137,9 +147,10 @@ fn the_end_of_a_session_frees_all_its_keys_after_the_delay_in_each_format() {
                 record("a", &"plain".repeat(100)),
                 NewRecord::deletion(subject("gone")),
             ],
-        );
+        )
+        .unwrap();
         test.wait(900);
-        assert_eq!(test.session(SessionCommand::Renew(ONE)), RegionResult::Done);
+        assert_eq!(test.session(SessionCommand::Renew(ONE)), Ok(Reply::Done));
         test.settle();
         restart(&mut test);
         test.wait(999);
@@ -161,12 +172,12 @@ fn the_end_of_a_session_frees_all_its_keys_after_the_delay_in_each_format() {
         assert_eq!(holders, vec![None; if deletes_keys { 0 } else { 2 }]);
         assert!(matches!(
             test.session(SessionCommand::Renew(ONE)),
-            RegionResult::Refused(RegionError::Conflict { .. })
+            Err(Refusal::Conflict { .. })
         ));
         restart(&mut test);
         // The time without a leader does not count.
         test.now += 60_000;
-        test.apply(RegionCommand::BeginTerm);
+        test.apply(Operation::BeginTerm {}).unwrap();
         test.wait(499);
         assert_eq!(test.transact(&acquire), Err(vec![(0, Failure::Delayed)]));
         test.wait(1);
@@ -183,8 +194,12 @@ fn a_lease_from_before_the_feature_keeps_its_token_and_its_end() {
             lifetime_ms: Some(1_000),
             ..record("lock", "")
         }],
-    );
-    test.apply_later(&LaterCommand::Upgrade);
+    )
+    .unwrap();
+    test.apply_unchecked(&Operation::BeginRules {
+        rules: Rules::Versions,
+    })
+    .unwrap();
     test.use_files();
     test.restart();
     test.run_maintenance(u64::MAX);
@@ -199,7 +214,7 @@ fn a_lease_from_before_the_feature_keeps_its_token_and_its_end() {
                 ..record("lock", "")
             }]
         ),
-        RegionResult::Written { .. }
+        Ok(Reply::Written(_))
     ));
 }
 
@@ -214,7 +229,8 @@ fn the_revision_of_a_prefix_rises_with_a_deletion_and_stays_when_that_is_forgott
             NewRecord::deletion(subject("a/2")),
             record("b", ""),
         ],
-    );
+    )
+    .unwrap();
     assert_eq!(test.entries("a").changed, Revision(3));
     test.wait(2 * 3_600_000);
     test.reload();
@@ -242,7 +258,8 @@ fn a_copy_has_no_protected_keys_in_whatever_order_they_arrive() {
         ]
         .map(|key| record(key, ""))
         .to_vec(),
-    );
+    )
+    .unwrap();
     let mut copy = TableCopy::new(name("kv"));
     for record in test.keys_at(test.region.revision()).unwrap() {
         copy.add(&record);
@@ -264,10 +281,8 @@ fn no_name_from_before_the_feature_gets_a_new_meaning() {
     let mut test = TestRegion::new();
     assert!(StreamName::new(later::SESSIONS_TABLE).is_err());
     let protect = |test: &mut TestRegion| {
-        !matches!(
-            test.write("kv", vec![record(&format!("{}db", later::PROTECTED), "")]),
-            RegionResult::Refused(_)
-        )
+        test.write("kv", vec![record(&format!("{}db", later::PROTECTED), "")])
+            .is_ok()
     };
     test.put("kv", ".protected/db", "of a user");
     assert!(!protect(&mut test));
@@ -302,7 +317,8 @@ fn a_stored_mark_with_a_lifetime_or_a_session_becomes_permanent() {
             ..Session::default()
         },
         None,
-    ));
+    ))
+    .unwrap();
     // Only the leader of an earlier version admits these.
     test.transact(&[(".protected//held", Step::Acquire(value(""), ONE))])
         .unwrap();
@@ -310,14 +326,14 @@ fn a_stored_mark_with_a_lifetime_or_a_session_becomes_permanent() {
         lifetime_ms: Some(1_000),
         ..record(".protected//timed", "")
     }];
-    let write = RegionCommand::Write {
+    let write = Operation::Write {
         stream: name("kv"),
-        records,
+        records: records.into(),
         author: "test".into(),
         batch: None,
     };
     test.region
-        .apply(&codec::encode(&write), Timestamp(test.now));
+        .apply(&wire::encode_operation(&write), Timestamp(test.now));
     test.wait(2_000);
     assert_eq!(
         test.region.data.streams[&name("kv")].protected().unwrap(),
@@ -341,14 +357,18 @@ fn an_owner_leaves_as_many_sessions_as_it_takes() {
         let command =
             SessionCommand::Create(SessionId(number.to_be_bytes()), Session::default(), None);
         let owner = later::CredentialTie::new(CredentialId(owner), &cluster);
-        test.apply_later(&LaterCommand::OwnedSession(command, "test".into(), owner))
-            == RegionResult::Done
+        test.apply_unchecked(&Operation::Session {
+            command,
+            author: "test".into(),
+            owner: Some(owner),
+        }) == Ok(Reply::Done)
     };
     assert_eq!(
         (0..60_000).find(|number| !create(&mut test, 1, *number)),
         Some(50_000)
     );
-    test.session(SessionCommand::End(vec![SessionId([0; 16])]));
+    test.session(SessionCommand::End(vec![SessionId([0; 16])]))
+        .unwrap();
     assert!(
         create(&mut test, 1, 50_000)
             && !create(&mut test, 1, 50_001)
@@ -356,7 +376,7 @@ fn an_owner_leaves_as_many_sessions_as_it_takes() {
     );
     assert_eq!(
         test.session(SessionCommand::Create(ONE, Session::default(), None)),
-        RegionResult::Done
+        Ok(Reply::Done)
     );
 }
 

@@ -1,6 +1,7 @@
 //! Records, conditions, limits and reads.
 
 use super::*;
+use crate::request::wire;
 
 #[test]
 fn a_backup_that_is_restored_twice_does_not_repeat_revisions() {
@@ -27,7 +28,9 @@ fn a_table_has_the_newest_value_of_each_key_and_shows_every_change() {
         ["settings/colour=red", "settings/size=5"]
     );
     assert_eq!(region.newest("kv", "other"), ["other=x"]);
-    region.write("kv", vec![NewRecord::deletion(subject("settings/size"))]);
+    region
+        .write("kv", vec![NewRecord::deletion(subject("settings/size"))])
+        .unwrap();
     assert_eq!(region.newest("kv", ">"), ["other=x", "settings/colour=red"]);
     let changes = [
         "settings/colour=blue",
@@ -51,7 +54,7 @@ fn a_table_has_the_newest_value_of_each_key_and_shows_every_change() {
     // A key that does not exist is not deleted again.
     assert!(matches!(
         region.write("kv", vec![NewRecord::deletion(subject("settings/size"))]),
-        RegionResult::Written { written: 0, .. }
+        Ok(Reply::Written(Written { count: 0, .. }))
     ));
 }
 
@@ -64,7 +67,7 @@ fn a_batch_with_an_unexpected_revision_changes_nothing() {
         ..record(about, "2")
     };
     let conflict = |found| {
-        RegionResult::Refused(RegionError::Conflict {
+        Err(Refusal::Conflict {
             subject: subject("a"),
             found,
         })
@@ -76,9 +79,11 @@ fn a_batch_with_an_unexpected_revision_changes_nothing() {
     assert_eq!(region.newest("kv", ">"), ["a=1"]);
     assert!(matches!(
         region.write("kv", vec![expect("a", first), expect("b", Revision(0))]),
-        RegionResult::Written { written: 2, .. }
+        Ok(Reply::Written(Written { count: 2, .. }))
     ));
-    region.write("kv", vec![NewRecord::deletion(subject("a"))]);
+    region
+        .write("kv", vec![NewRecord::deletion(subject("a"))])
+        .unwrap();
     assert_eq!(
         region.write("kv", vec![expect("a", first)]),
         conflict(Revision(0))
@@ -88,9 +93,9 @@ fn a_batch_with_an_unexpected_revision_changes_nothing() {
 #[test]
 fn a_repeated_batch_is_written_once() {
     let mut region = TestRegion::new();
-    let command = |body| RegionCommand::Write {
+    let command = |body| Operation::Write {
         stream: name("kv"),
-        records: vec![record("a", body)],
+        records: vec![record("a", body)].into(),
         author: "x".into(),
         batch: Some(7),
     };
@@ -153,7 +158,9 @@ fn a_table_removes_only_replaced_records() {
     region.put("kv", "b", "1");
     region.wait(10 * 3_600_000);
     region.put("kv", "a", "2");
-    region.write("kv", vec![NewRecord::deletion(subject("b"))]);
+    region
+        .write("kv", vec![NewRecord::deletion(subject("b"))])
+        .unwrap();
     assert_eq!(
         region.read("kv", ">", ReadStart::Oldest).0.len(),
         4,
@@ -180,17 +187,17 @@ fn a_lifetime_ends_with_a_deletion_unless_it_is_renewed() {
         lifetime_ms: Some(10_000),
         ..record("leader", "web1")
     };
-    let RegionResult::Written { first, .. } = region.write("kv", vec![lease]) else {
+    let Ok(Reply::Written(Written { first, .. })) = region.write("kv", vec![lease]) else {
         panic!("not written")
     };
-    let renew = |revision| RegionCommand::Renew {
+    let renew = |revision| Operation::Renew {
         stream: name("kv"),
         subject: subject("leader"),
         revision,
         lifetime_ms: 10_000,
     };
     region.wait(9_000);
-    assert_eq!(region.apply(renew(first)), RegionResult::Done);
+    assert_eq!(region.apply(renew(first)), Ok(Reply::Done));
     region.reload();
     region.wait(9_000);
     assert_eq!(region.newest("kv", ">"), ["leader=web1"]);
@@ -201,7 +208,7 @@ fn a_lifetime_ends_with_a_deletion_unless_it_is_renewed() {
     );
     assert!(matches!(
         region.apply(renew(first)),
-        RegionResult::Refused(RegionError::Conflict { .. })
+        Err(Refusal::Conflict { .. })
     ));
     region.put("kv", "leader", "web2");
     region.wait(100_000);
@@ -219,9 +226,9 @@ fn the_time_without_a_leader_does_not_count_for_lifetimes() {
         lifetime_ms: Some(10_000),
         ..record("leader", "web1")
     };
-    region.write("kv", vec![lease]);
+    region.write("kv", vec![lease]).unwrap();
     region.now += 3_600_000;
-    assert_eq!(region.apply(RegionCommand::BeginTerm), RegionResult::Done);
+    assert_eq!(region.apply(Operation::BeginTerm {}), Ok(Reply::Done));
     region.wait(9_999);
     region.reload();
     assert_eq!(region.newest("kv", ">"), ["leader=web1"]);
@@ -234,17 +241,21 @@ fn a_large_removal_is_spread_over_several_commands() {
     let mut region = TestRegion::new();
     region.create_log("log", StreamConfig::log(None));
     for _ in 0..25 {
-        region.write("log", (0..1_000).map(|_| record("a", "")).collect());
+        region
+            .write("log", (0..1_000).map(|_| record("a", "")).collect())
+            .unwrap();
     }
     let config = StreamConfig {
         max_records: Some(1),
         ..StreamConfig::log(None)
     };
-    region.apply(RegionCommand::ConfigureStream {
-        stream: name("log"),
-        config,
-        is_new: false,
-    });
+    region
+        .apply(Operation::ConfigureStream {
+            stream: name("log"),
+            config,
+            is_new: false,
+        })
+        .unwrap();
     let mut commands = 0;
     while let Some(command) = region.region.due_command(Timestamp(region.now)) {
         region.region.apply(&command, Timestamp(region.now));
@@ -259,7 +270,7 @@ fn a_large_removal_is_spread_over_several_commands() {
 #[test]
 fn a_waiting_read_is_answered_by_the_first_matching_record() {
     let mut region = TestRegion::new();
-    let mut query = RegionQuery::Records {
+    let mut query = Query::Records {
         stream: name("kv"),
         filter: select("a/*"),
         from: ReadStart::Newest,
@@ -276,18 +287,18 @@ fn a_waiting_read_is_answered_by_the_first_matching_record() {
         None
     );
     assert!(
-        matches!(&query, RegionQuery::Records { from: ReadStart::After(seen), .. } if *seen == other),
+        matches!(&query, Query::Records { from: ReadStart::After(seen), .. } if *seen == other),
         "{query:?}"
     );
     region.put("kv", "a/1", "2");
-    let Some(RegionAnswer::Records {
+    let Some(Ok(Reply::Page(Page {
         records, through, ..
-    }) = region.region.decoded_answer(&mut query, true).unwrap()
+    }))) = region.region.decoded_answer(&mut query, true).unwrap()
     else {
         panic!("no answer")
     };
     assert_eq!((records.len(), through), (1, region.region.revision()));
-    let after = |revision| RegionQuery::Records {
+    let after = |revision| Query::Records {
         stream: name("kv"),
         filter: select(">"),
         from: ReadStart::After(Revision(revision)),
@@ -301,17 +312,17 @@ fn a_waiting_read_is_answered_by_the_first_matching_record() {
     );
     assert!(matches!(
         region.ask(after(99), false),
-        Some(RegionAnswer::Records {
+        Some(Ok(Reply::Page(Page {
             through: Revision(99),
             ..
-        })
+        })))
     ));
 }
 
 #[test]
 fn a_reader_can_wait_for_a_stream_that_does_not_exist() {
     let mut region = TestRegion::new();
-    let mut query = RegionQuery::Records {
+    let mut query = Query::Records {
         stream: name("t"),
         filter: select(">"),
         from: ReadStart::Newest,
@@ -320,13 +331,10 @@ fn a_reader_can_wait_for_a_stream_that_does_not_exist() {
     };
     let refused = region.ask(query.clone(), false);
     assert!(
-        matches!(
-            refused,
-            Some(RegionAnswer::Refused(RegionError::NoSuchStream { .. }))
-        ),
+        matches!(refused, Some(Err(Refusal::NoSuchStream { .. }))),
         "{refused:?}"
     );
-    let topics = region.region.topics(&query);
+    let topics = region.region.topics_of(&query);
     assert_eq!(
         region.region.decoded_answer(&mut query, true).unwrap(),
         None
@@ -337,7 +345,7 @@ fn a_reader_can_wait_for_a_stream_that_does_not_exist() {
     region.put("t", "a", "1");
     let answer = region.region.decoded_answer(&mut query, true).unwrap();
     assert!(
-        matches!(&answer, Some(RegionAnswer::Records { records, .. }) if records.len() == 1),
+        matches!(&answer, Some(Ok(Reply::Page(Page { records, .. }))) if records.len() == 1),
         "{answer:?}"
     );
 }
@@ -379,21 +387,21 @@ fn records_that_were_perhaps_not_committed_get_new_revisions() {
     let mut recovered = region.region.clone();
     let last = region.put("kv", "a", "2");
     recovered.begin_generation(1);
-    let write = |expected: Revision, body: &str| RegionCommand::Write {
+    let write = |expected: Revision, body: &str| Operation::Write {
         stream: name("kv"),
         records: vec![NewRecord {
             expected: Some(expected),
             ..NewRecord::new(Subject::new("a").expect("valid"), body.to_owned().into())
-        }],
+        }]
+        .into(),
         author: "test".into(),
         batch: None,
     };
     for command in [write(kept, "2"), write(last, "3")] {
-        let command = recovered.in_new_generation(codec::encode(&command).into());
-        let result = codec::decode::<RegionResult, 1000>(&recovered.apply(&command, Timestamp(1)))
-            .expect("valid");
+        let command = recovered.in_new_generation(wire::encode_operation(&command).into());
+        let result = decode_result(&recovered.apply(&command, Timestamp(1)));
         assert!(
-            matches!(result, RegionResult::Written { first, .. } if first.0 > 1 << 32),
+            matches!(result, Ok(Reply::Written(Written { first, .. })) if first.0 > 1 << 32),
             "{result:?}"
         );
     }
@@ -418,16 +426,16 @@ fn long_answers_continue_where_they_ended() {
     let mut after = None;
     let mut found = Vec::new();
     loop {
-        let query = RegionQuery::Newest {
+        let query = Query::Newest {
             stream: name("kv"),
             filter: select("key/*"),
             prefix: String::new(),
             after: after.take(),
             limit: 10,
         };
-        let Some(RegionAnswer::Records {
+        let Some(Ok(Reply::Page(Page {
             records, has_more, ..
-        }) = region.ask(query, false)
+        }))) = region.ask(query, false)
         else {
             panic!("no answer")
         };
@@ -442,19 +450,19 @@ fn long_answers_continue_where_they_ended() {
     let mut from = ReadStart::Oldest;
     let mut count = 0;
     loop {
-        let query = RegionQuery::Records {
+        let query = Query::Records {
             stream: name("kv"),
             filter: select(">"),
             from,
             limit: 10,
             wait: false,
         };
-        let Some(RegionAnswer::Records {
+        let Some(Ok(Reply::Page(Page {
             records,
             through,
             has_more,
             ..
-        }) = region.ask(query, false)
+        }))) = region.ask(query, false)
         else {
             panic!("no answer")
         };
@@ -471,28 +479,28 @@ fn long_answers_continue_where_they_ended() {
 fn invalid_commands_are_refused_with_the_reason() {
     let mut region = TestRegion::new();
     region.create_log("log", StreamConfig::log(None));
-    let refusal = |result| match result {
-        RegionResult::Refused(error) => error,
+    let refusal = |result: Result<Reply, Refusal>| match result {
+        Err(refusal) => refusal,
         result => panic!("not refused: {result:?}"),
     };
     assert_eq!(
         refusal(region.write("none", vec![record("a", "")])),
-        RegionError::NoSuchStream {
+        Refusal::NoSuchStream {
             stream: name("none")
         }
     );
-    assert_eq!(refusal(region.write("kv", Vec::new())), RegionError::Empty);
+    assert_eq!(refusal(region.write("kv", Vec::new())), Refusal::Empty);
     assert!(matches!(
         refusal(region.write("kv", vec![record("a//b", "")])),
-        RegionError::InvalidSubject { .. }
+        Refusal::InvalidSubject { .. }
     ));
     assert!(matches!(
         refusal(region.write("log", vec![record("a.*", "")])),
-        RegionError::InvalidSubject { .. }
+        Refusal::InvalidSubject { .. }
     ));
     assert!(matches!(
         refusal(region.write("log", vec![NewRecord::deletion(subject("a"))])),
-        RegionError::NotATable { .. }
+        Refusal::NotATable { .. }
     ));
     let deletion = NewRecord {
         lifetime_ms: Some(1),
@@ -500,45 +508,45 @@ fn invalid_commands_are_refused_with_the_reason() {
     };
     assert_eq!(
         refusal(region.write("kv", vec![deletion])),
-        RegionError::InvalidDeletion
+        Refusal::InvalidDeletion
     );
     assert!(matches!(
         refusal(region.write("kv", vec![record("a", ""); 1_001])),
-        RegionError::TooLarge { .. }
+        Refusal::TooLarge { .. }
     ));
     let author = "x".repeat(300).into();
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream: name("kv"),
-        records: vec![record("a", "")],
+        records: vec![record("a", "")].into(),
         author,
         batch: None,
     };
     assert!(matches!(
         refusal(region.apply(command)),
-        RegionError::TooLarge { .. }
+        Refusal::TooLarge { .. }
     ));
     let large = "x".repeat(MAX_BODY_BYTES + 1);
     assert!(matches!(
         refusal(region.write("kv", vec![record("a", &large)])),
-        RegionError::BodyTooLarge { .. }
+        Refusal::BodyTooLarge { .. }
     ));
-    let again = RegionCommand::ConfigureStream {
+    let again = Operation::ConfigureStream {
         stream: name("log"),
         config: StreamConfig::log(None),
         is_new: true,
     };
     assert_eq!(
         refusal(region.apply(again)),
-        RegionError::StreamExists {
+        Refusal::StreamExists {
             stream: name("log")
         }
     );
-    let other = RegionCommand::ConfigureStream {
+    let other = Operation::ConfigureStream {
         stream: name("log"),
         config: StreamConfig::table(),
         is_new: false,
     };
-    assert_eq!(refusal(region.apply(other)), RegionError::OtherKind);
+    assert_eq!(refusal(region.apply(other)), Refusal::OtherKind);
     assert_eq!(
         region.region.check(b"nonsense", u64::MAX, &Access::FULL),
         Err(GroupOutcome::Invalid)
@@ -550,15 +558,15 @@ fn a_full_region_accepts_only_deletions() {
     let mut region = TestRegion::new();
     region.put("kv", "a", "1");
     let check = |region: &TestRegion, record| {
-        let command = RegionCommand::Write {
+        let command = Operation::Write {
             stream: name("kv"),
-            records: vec![record],
+            records: vec![record].into(),
             author: "x".into(),
             batch: None,
         };
         region
             .region
-            .check(&codec::encode(&command), 100, &Access::FULL)
+            .check(&wire::encode_operation(&command), 100, &Access::FULL)
     };
     assert!(matches!(
         check(&region, record("b", "1")),
@@ -574,10 +582,10 @@ fn a_new_stream_of_the_same_name_does_not_continue_the_old_one() {
     let old = region.put("log", "a", "1");
     region.put("kv", "x", "1");
     assert_eq!(
-        region.apply(RegionCommand::DeleteStream {
+        region.apply(Operation::DeleteStream {
             stream: name("log")
         }),
-        RegionResult::Done
+        Ok(Reply::Done)
     );
     region.create_log("log", StreamConfig::log(None));
     region.put("log", "a", "2");
@@ -593,43 +601,40 @@ fn a_stream_above_the_limit_is_refused_until_another_one_is_deleted() {
     for number in region.region.data.streams.len()..MAX_STREAMS {
         region.create_log(&format!("log{number}"), StreamConfig::log(None));
     }
-    let configure = |stream| RegionCommand::ConfigureStream {
+    let configure = |stream| Operation::ConfigureStream {
         stream: name(stream),
         config: StreamConfig::log(None),
         is_new: false,
     };
     let refused = region.apply(configure("more"));
     assert!(
-        matches!(
-            refused,
-            RegionResult::Refused(RegionError::TooMany { limit: 1_000, .. })
-        ),
+        matches!(refused, Err(Refusal::TooMany { limit: 1_000, .. })),
         "{refused:?}"
     );
     assert_eq!(region.region.data.streams.len(), MAX_STREAMS);
     region.reload();
     assert_eq!(
         region.apply(configure("log999")),
-        RegionResult::Done,
+        Ok(Reply::Done),
         "an existing stream can be changed"
     );
     assert_eq!(
-        region.apply(RegionCommand::DeleteStream {
+        region.apply(Operation::DeleteStream {
             stream: name("log999")
         }),
-        RegionResult::Done
+        Ok(Reply::Done)
     );
-    assert_eq!(region.apply(configure("more")), RegionResult::Done);
+    assert_eq!(region.apply(configure("more")), Ok(Reply::Done));
     assert_ne!(
         region.apply(configure(REGISTRY)),
-        RegionResult::Done,
+        Ok(Reply::Done),
         "a voter of an earlier version would refuse it"
     );
     region.run_maintenance(u64::MAX);
     for own in [REGISTRY, EVENTS] {
         assert_eq!(
             region.apply(configure(own)),
-            RegionResult::Done,
+            Ok(Reply::Done),
             "other streams cannot keep locks and logs from working"
         );
     }
@@ -646,7 +651,7 @@ fn each_of_many_subjects_is_found_after_a_reload() {
             .collect();
         assert!(matches!(
             region.write("log", records),
-            RegionResult::Written { written: 500, .. }
+            Ok(Reply::Written(Written { count: 500, .. }))
         ));
     }
     region.reload();
@@ -665,16 +670,18 @@ fn each_of_many_subjects_is_found_after_a_reload() {
 #[test]
 fn a_long_search_continues_in_further_queries() {
     let mut region = TestRegion::new();
-    region.write(
-        "kv",
-        (0..1_000)
-            .map(|number| record(&format!("k{number:03}/a"), ""))
-            .collect(),
-    );
+    region
+        .write(
+            "kv",
+            (0..1_000)
+                .map(|number| record(&format!("k{number:03}/a"), ""))
+                .collect(),
+        )
+        .unwrap();
     region.put("kv", "z/x", "found");
     let stream = name("kv");
     let filter = select(&["*/x"; 128].join(" "));
-    let newest = RegionQuery::Newest {
+    let newest = Query::Newest {
         stream: stream.clone(),
         filter: filter.clone(),
         prefix: String::new(),
@@ -683,7 +690,7 @@ fn a_long_search_continues_in_further_queries() {
     };
     for mut query in [
         newest,
-        RegionQuery::Records {
+        Query::Records {
             stream,
             filter,
             from: ReadStart::Oldest,
@@ -692,16 +699,16 @@ fn a_long_search_continues_in_further_queries() {
         },
     ] {
         for _ in 0..2 {
-            let Some(RegionAnswer::Continue { query: next, .. }) = region.ask(query, true) else {
+            let Some(Ok(Reply::Continue { query: next, .. })) = region.ask(query, true) else {
                 panic!("the search has no limit")
             };
             query = *next;
         }
-        let Some(RegionAnswer::Records {
+        let Some(Ok(Reply::Page(Page {
             records,
             has_more: false,
             ..
-        }) = region.ask(query, true)
+        }))) = region.ask(query, true)
         else {
             panic!("no end")
         };

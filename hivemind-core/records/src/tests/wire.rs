@@ -1,14 +1,15 @@
 //! The bytes of requests, replies and refusals.
+//!
+//! Only these tests name the released enums, because their subject is the conversion. All others
+//! use [`Operation`], [`Query`], [`Reply`] and [`Refusal`].
 
 use hivemind_types::testing::Sampler;
 use serde::de::DeserializeOwned;
 
 use super::*;
-use crate::later::{LaterAnswer, LaterQuery, Outcome, SessionId, Step, Transaction};
+use crate::later::{LaterAnswer, LaterCommand, LaterQuery, Outcome, SessionId, Step, Transaction};
 use crate::request::released::later::ResultWithRecords;
-use crate::request::{
-    LostRecords, Prohibition, Query, Refusal, Reply, Request as _, released, wire,
-};
+use crate::request::{LostRecords, Prohibition, Request as _, wire};
 
 /// Values with all variants.
 fn samples<T: DeserializeOwned>() -> impl Iterator<Item = T> {
@@ -44,6 +45,24 @@ fn each_released_command_keeps_its_bytes() {
 }
 
 #[test]
+fn only_a_fetch_can_ask_for_records() {
+    let mut test = TestRegion::upgraded();
+    test.create_log("log", StreamConfig::log(None));
+    for other in [
+        RegionCommand::DeleteStream {
+            stream: name("log"),
+        },
+        RegionCommand::Expire,
+    ] {
+        let command = later::encode(&LaterCommand::WithRecords(other));
+        assert_eq!(
+            test.region.check(&command, u64::MAX, &Access::FULL),
+            Err(GroupOutcome::Invalid)
+        );
+    }
+}
+
+#[test]
 fn each_released_query_keeps_its_bytes() {
     let first = samples::<RegionQuery>().map(|query| codec::encode(&query));
     for bytes in first.chain(samples::<LaterQuery>().map(|query| later::encode(&query))) {
@@ -73,6 +92,21 @@ fn each_released_reply_keeps_its_bytes() {
         assert_eq!(
             wire::encode_answer(&query, wire::decode_answer(&query, &bytes).unwrap()),
             bytes
+        );
+    }
+}
+
+#[test]
+fn the_released_decoder_reads_results_with_and_without_records() {
+    for result in samples::<RegionResult>() {
+        let bytes = codec::encode(&result);
+        assert_eq!(later::decode_result(&bytes), Some((result, Vec::new())));
+    }
+    for found in samples::<ResultWithRecords>() {
+        let bytes = later::encode(&found);
+        assert_eq!(
+            later::decode_result(&bytes),
+            Some((found.result, found.records))
         );
     }
 }
@@ -112,6 +146,8 @@ fn lost_records_keep_the_bytes_of_their_disguise() {
         ),
     ];
     for (lost, reason) in cases {
+        let error = released::to_error(lost.clone().into()).unwrap();
+        assert!(error.is_about_lost_records(), "{reason}");
         assert!(
             matches!(
                 send_disguised(lost.into(), "damaged records", reason),
@@ -189,16 +225,16 @@ fn no_invalid_key_passes_for_lost_records_or_a_denial() {
             steps: vec![(key.into(), Step::Get)],
             returns_keys: true,
         };
-        let LaterAnswer::Answer(RegionAnswer::Refused(error)) =
-            test.ask_later(LaterQuery::Transact(read))
+        let Some(Err(refusal)) = test.ask(Query::ReadTransaction { transaction: read }, false)
         else {
             panic!("{key} is valid")
         };
+        assert!(matches!(refusal, Refusal::InvalidSubject { .. }));
+        let error = released::to_error(refusal).unwrap();
         assert!(
             !error.is_about_lost_records() && !error.is_denial(),
             "{error:?}"
         );
-        assert!(matches!(error.into(), Refusal::InvalidSubject { .. }));
     }
 }
 
