@@ -25,12 +25,12 @@ pub struct NotText {
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
         let (units, odd_byte) = rest.as_chunks();
-        let text = char::decode_utf16(units.iter().copied().map(unit))
-            .collect::<Result<String, _>>()
-            .ok();
-        text.filter(|_| odd_byte.is_empty())
-            .map(Cow::Owned)
-            .ok_or(NotText { offset: 0 })
+        let text =
+            char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>();
+        match text {
+            Ok(text) if odd_byte.is_empty() => Ok(Cow::Owned(text)),
+            _ => Err(NotText { offset: 0 }),
+        }
     };
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
@@ -44,8 +44,8 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     }
 }
 
-/// A secret that a program has read from a file itself, without the white space and the byte order
-/// mark around it.
+/// A secret that an application has read from a file itself, without the white space and the byte
+/// order mark around it.
 pub fn trimmed(text: &str) -> &str {
     text.trim_start_matches(BYTE_ORDER_MARK).trim()
 }

@@ -89,13 +89,13 @@ impl FileJobs {
                 choice.inputs.iter().any(is_unconverted) && !streams.parts().any(is_unconverted);
         }
         self.merges.next_conversion = now + CONVERSION_PAUSE;
-        // A file that cannot be read is repaired, and has a problem of its own.
-        let error = outcome
-            .wait()
-            .as_ref()
-            .err()
-            .filter(|_| !choice.inputs.iter().any(Part::is_suspect));
-        self.merges.failure = Failure(error.map(|error| (error.clone(), now)));
+        self.merges.failure = match outcome.wait() {
+            // A file that cannot be read is repaired, and has a problem of its own.
+            Err(error) if !choice.inputs.iter().any(Part::is_suspect) => {
+                Failure(Some((error.clone(), now)))
+            }
+            _ => Failure(None),
+        };
     }
 
     pub(super) fn start_merge(&mut self, streams: &StreamMap, now: Time) {

@@ -1,4 +1,4 @@
-//! Answers queries.
+//! Responds to queries.
 
 use std::sync::Arc;
 
@@ -35,10 +35,10 @@ use crate::stream::consumer::Consumer;
 use crate::stream::map::StreamMap;
 use crate::stream::stored::StoredRecord;
 
-/// The maximum number of records in an answer.
+/// The maximum number of records in a response.
 const MAX_RECORDS: usize = 10_000;
 
-/// Collects records until an answer is full.
+/// Collects records until a response is full.
 struct Records<'a> {
     /// Whether the sender may read a subject.
     is_visible: &'a dyn Fn(&Subject) -> bool,
@@ -75,7 +75,7 @@ impl<'a> Records<'a> {
     }
 
     /// Whether the sender wants a record that matches. It also wants the successor of a selected
-    /// record, to update its copy.
+    /// record, to update its cache.
     fn is_wanted(&self, stream: &Stream, record: &StoredRecord) -> Result<bool, ReadError> {
         let Some(instances) = self.instances else {
             return Ok(true);
@@ -146,7 +146,7 @@ impl<'a> Records<'a> {
 }
 
 impl Stream {
-    /// The records with these revisions, as far as they exist and fit in an answer.
+    /// The records with these revisions, as far as they exist and fit in a response.
     pub(crate) fn exact(
         &self,
         revisions: impl Iterator<Item = Revision>,
@@ -173,7 +173,7 @@ enum Search<P> {
     Paused(P),
 }
 
-/// Answers the queries of one sender.
+/// Responds to the queries of one sender.
 pub(crate) struct Reader<'a> {
     streams: &'a Streams,
     data: &'a RegionData,
@@ -192,8 +192,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Answers a query. `None`: the query must wait for another record. If `may_wait` is false,
-    /// there is always an answer.
+    /// Responds to a query. `None`: the query must wait for another record. If `may_wait` is false,
+    /// there is always a response.
     pub(crate) fn answer(
         &self,
         query: &mut Query,
@@ -205,7 +205,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Checks the right that the declaration of a query names. Returns the rights on single keys.
+    /// Checks the permission that the declaration of a query names. Returns the permissions on
+    /// single keys.
     fn check_rights<'r>(
         &'r self,
         query: &Query,
@@ -252,7 +253,7 @@ impl<'a> Reader<'a> {
         Ok(rights)
     }
 
-    /// Checks the rights, answers, and writes the audit log.
+    /// Checks the permissions, responds, and writes the audit log.
     ///
     /// `at`: the revision at which [`Query::Newest`] reads, if it is not the last one.
     fn answer_at(
@@ -293,7 +294,7 @@ impl<'a> Reader<'a> {
         Ok(answer)
     }
 
-    /// Answers a query whose declared right has been checked.
+    /// Responds to a query whose declared permission has been checked.
     fn dispatch(
         &self,
         query: &mut Query,
@@ -404,7 +405,7 @@ impl<'a> Reader<'a> {
                 scan,
             } => return self.consumer_readiness(stream, consumer, scan, may_wait),
             // The wait queues of a replica take these before they get here. The data alone cannot
-            // answer them.
+            // respond to them.
             Query::AwaitTurn { .. } | Query::LeaveWaitQueue { .. } => return Ok(None),
             Query::IsFetchUseful {
                 stream,
@@ -654,7 +655,7 @@ impl<'a> Reader<'a> {
         Ok(Reply::Outcome(outcome))
     }
 
-    /// See [`Query::StartPage`]. The inner query checks the rights.
+    /// See [`Query::StartPage`]. The inner query checks the permissions.
     fn start_page(&self, query: &[u8], max: u64) -> Result<PageStart, Fault> {
         let Some(mut query @ (Query::Newest { .. } | Query::Records { .. })) =
             wire::decode_query(query)
@@ -688,7 +689,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Replaces the reply to a wait if it has too many changes of a table for the link of a ship.
-    /// The copy aboard then fetches them in chunks, and any other reader asks again.
+    /// The cache aboard then fetches them in chunks, and any other reader asks again.
     pub(crate) fn deferral_of(&self, query: &Query, reply: &Reply) -> Option<Reply> {
         let (
             Query::Records {
@@ -803,12 +804,10 @@ impl<'a> Reader<'a> {
         let has_gap = matches!(from, ReadStart::After(_))
             && (is_removed || self.streams.revisions.is_undone(position));
         let separator = stream.config.separator();
-        let records: &mut dyn Iterator<Item = _> = match filter
-            .only_subject(separator)
-            .filter(|_| stream.config.is_table)
-        {
-            Some(key) => &mut stream.versions_after(&key, position),
-            None => &mut stream.records.after(position),
+        let records: &mut dyn Iterator<Item = _> = match filter.only_subject(separator) {
+            // Only a table has an index of the versions of a key.
+            Some(key) if stream.config.is_table => &mut stream.versions_after(&key, position),
+            _ => &mut stream.records.after(position),
         };
         let last = found
             .search(
@@ -818,7 +817,7 @@ impl<'a> Reader<'a> {
                 |record| Ok(Some(record)),
             )?
             .map(|last| last.head.revision);
-        // A reader can be ahead of this copy of the region.
+        // A reader can be ahead of this replica of the region.
         let through = last.unwrap_or(self.streams.revision().max(position));
         let has_gap = has_gap
             || stream
@@ -850,7 +849,7 @@ fn instance_filter(stream: &StreamName, filter: &SubjectFilter) -> Option<Instan
     }
 }
 
-/// What must change before a query that waits can be answered.
+/// What must change before a query that waits can get a response.
 pub(crate) fn topics_of(streams: &StreamMap, query: &Query) -> Vec<RegionTopic> {
     if let Query::FollowRun { id, .. } = query {
         return vec![RegionTopic::Run(*id)];

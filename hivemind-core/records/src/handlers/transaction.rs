@@ -131,7 +131,7 @@ impl Draft<'_> {
         }))
     }
 
-    /// Whether a key has this value, and no lifetime.
+    /// Whether a key has this value, and no TTL.
     fn has_body(&self, key: &Subject, found: Newest, body: &Bytes) -> Result<bool, ReadError> {
         if let Some((record, _)) = self.written(key) {
             return Ok(record.body == body);
@@ -305,8 +305,10 @@ impl Draft<'_> {
             holder,
             ..former
         };
-        let Some(kept) = found.filter(|_| has_body && attributes == former) else {
-            return Ok(self.write(key, Some((value.body.clone(), attributes))));
+        let kept = match found {
+            // A step that changes nothing writes no record.
+            Some(found) if has_body && attributes == former => found,
+            _ => return Ok(self.write(key, Some((value.body.clone(), attributes)))),
         };
         self.loss = self
             .loss
@@ -400,7 +402,10 @@ fn try_transaction(
             .run(text, step)?
             .map_err(|failure| outcome.failures.push((number, failure)))
             .unwrap_or_default();
-        for found in found.iter().filter(|_| transaction.returns_keys) {
+        if !transaction.returns_keys {
+            continue;
+        }
+        for found in &found {
             bytes += if has_value {
                 table.size_of(*found)? as usize
             } else {

@@ -32,7 +32,7 @@ pub use names::{
     ALL_KEYS, DEFAULT_TABLE, EVENTS, EXCEPTION, PROTECTED, REGISTRY, RUNS_STREAM, Subject,
     SubjectError, SubjectFilter, mark_of, marked_path,
 };
-pub(crate) use names::{SHORT_BYTES, STORED_ALL_KEYS, path_from_stored};
+pub(crate) use names::{SHORT_BYTES, STORED_ALL_KEYS, path_from_stored, without_mark_prefix};
 pub(crate) use record::record_size;
 pub use record::{NewRecord, ReadStart, Record};
 pub(crate) use run::TurnMark;

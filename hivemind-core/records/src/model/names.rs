@@ -18,7 +18,7 @@ pub const EVENTS: &str = "events";
 /// decide who may send and see runs.
 pub const RUNS_STREAM: &str = "runs";
 
-/// The folder whose keys protect paths. No other key has an empty part, so none of an earlier
+/// The directory whose keys protect paths. No other key has an empty part, so none of an earlier
 /// version is in it.
 pub const PROTECTED: &str = ".protected//";
 
@@ -26,7 +26,7 @@ pub const PROTECTED: &str = ".protected//";
 pub const ALL_KEYS: &str = "*";
 
 /// Precedes the path in the mark of an exception, which a closed table leaves open. No grant can
-/// name this folder.
+/// name this directory.
 pub const EXCEPTION: &str = "*except/";
 
 /// Stands for [`ALL_KEYS`] in a mark. It is the stored form of the empty path, which earlier
@@ -62,9 +62,9 @@ pub(crate) fn path_from_stored(stored: &str) -> &str {
 /// The maximum size of a subject or filter without the feature `records-3`.
 pub(crate) const SHORT_BYTES: usize = 512;
 
-/// Readers wait for changes in folders up to this depth. One of a deeper folder also wakes for its
-/// neighbors, and then waits again. Otherwise the write of a key with 2,000 parts would copy it
-/// 2,000 times.
+/// Readers wait for changes in directories up to this depth. One of a deeper directory also wakes
+/// for its neighbors, and then waits again. Otherwise the write of a key with 2,000 parts would
+/// copy it 2,000 times.
 const MAX_TOPIC_DEPTH: usize = 40;
 
 hivemind_types::encoded_as_text!(Subject::new, SubjectFilter::new);
@@ -123,7 +123,7 @@ pub enum SubjectError {
 /// The length of a key as its user has written it, in bytes.
 ///
 /// A table stores a space or control character as its symbol, and adds `∅` to a part that is empty
-/// or a wildcard. These escapes do not count, and neither does the folder of the marks. So the
+/// or a wildcard. These escapes do not count, and neither does the directory of the marks. So the
 /// stored form can be four times as long.
 fn written_length(text: &str) -> usize {
     let text = text.strip_prefix(PROTECTED).unwrap_or(text);
@@ -163,11 +163,17 @@ fn check_text(text: &str) -> Result<(), SubjectError> {
     }
 }
 
+/// The text without [`PROTECTED`], whose empty part is no token. Only the keys of a table can have
+/// that prefix.
+pub(crate) fn without_mark_prefix(text: &str, separator: char) -> &str {
+    match text.strip_prefix(PROTECTED) {
+        Some(path) if separator == '/' => path,
+        _ => text,
+    }
+}
+
 fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
-    let text = text
-        .strip_prefix(PROTECTED)
-        .filter(|_| separator == '/')
-        .unwrap_or(text);
+    let text = without_mark_prefix(text, separator);
     // Separators are ASCII.
     let mut tokens = text.as_bytes().split(|byte| char::from(*byte) == separator);
     if tokens.any(<[u8]>::is_empty) {
@@ -177,7 +183,7 @@ fn check_tokens(text: &str, separator: char) -> Result<(), SubjectError> {
     }
 }
 
-/// Cuts a text after the folder at [`MAX_TOPIC_DEPTH`].
+/// Cuts a text after the directory at [`MAX_TOPIC_DEPTH`].
 fn topic_of(text: &str, separator: char) -> &str {
     if text.len() < MAX_TOPIC_DEPTH {
         return text;

@@ -2,7 +2,7 @@
 //!
 //! A grant on the table covers all keys that are not protected. A grant on a path covers that key
 //! and all below it. In a [protected](crate::request::protection) path, only grants on this path or
-//! below it count, and credentials with the right `admin` on the table.
+//! below it count, and credentials with the `admin` permission on the table.
 //!
 //! [`ALL_KEYS`] is the path above all others, and has the same rules. A table in which it is
 //! protected is *closed*. A grant on such a table counts as one on each of its
@@ -26,7 +26,7 @@ pub(crate) fn covers(path: &str, key: &str) -> bool {
 /// The path of the grant for the instances of all services. Only the registry has it.
 const ALL_INSTANCES: &str = "srv/*";
 
-/// Whether a key of the registry is `srv/SERVICE/INSTANCE`, and so neither a lock nor a web-hook.
+/// Whether a key of the registry is `srv/SERVICE/INSTANCE`, and so neither a lock nor a webhook.
 fn is_instance(key: &str) -> bool {
     let Some((_, name)) = key
         .strip_prefix("srv/")
@@ -38,14 +38,14 @@ fn is_instance(key: &str) -> bool {
     !name.contains(['/', ' ']) && !matches!(name, "leader" | "web-hooks")
 }
 
-/// Whether the keys with this prefix are in the folder of the marks.
+/// Whether the keys with this prefix are in the directory of the marks.
 pub(crate) fn asks_for_marks(prefix: &str) -> bool {
     prefix.starts_with(&PROTECTED[..PROTECTED.len() - 1])
 }
 
 /// The longest of these sorted paths that covers a key.
 pub(crate) fn guard<'k>(protected: &[String], key: &'k str) -> Option<&'k str> {
-    // Copies and exports need all marks, also if a user has protected their folder.
+    // Caches and exports need all marks, also if a user has protected their directory.
     if protected.is_empty() || key.starts_with(PROTECTED) {
         return None;
     }
@@ -92,13 +92,13 @@ pub(crate) fn path_to_grant<'k>(guard: Option<&'k str>, key: &'k str) -> Option<
         .or(guard)
 }
 
-/// Checks a right on a key of the registry. That needs no copy, because the registry has no
+/// Checks a permission on a key of the registry. That needs no replica, because the registry has no
 /// protected paths.
 pub fn check_registry_key(access: &Access<'_>, right: Right, key: &str) -> Result<(), AccessError> {
     KeyRights::new(access, right, REGISTRY, Some(&[]))?.check(key)
 }
 
-/// One right of a request on one stream.
+/// One permission of a request on one stream.
 pub(crate) struct KeyRights<'a> {
     access: &'a Access<'a>,
     right: Right,
@@ -112,18 +112,20 @@ pub(crate) struct KeyRights<'a> {
 }
 
 impl<'a> KeyRights<'a> {
-    /// Fails if the request has the right on no key at all.
+    /// Fails if the request does not have the permission on any key.
     pub(crate) fn new(
         access: &'a Access<'a>,
         right: Right,
         stream: &'a str,
         protected: Option<&'a [String]>,
     ) -> Result<Self, AccessError> {
-        let grants = access.grants().filter(|_| protected.is_some());
-        let mut paths: Vec<&str> = grants
-            .iter()
-            .flat_map(|grants| grants.paths(right, access.region(), stream))
-            .collect();
+        let mut paths: Vec<&str> = Vec::new();
+        // A grant on a path counts only in a stream that can protect paths.
+        if protected.is_some()
+            && let Some(grants) = access.grants()
+        {
+            paths.extend(grants.paths(right, access.region(), stream));
+        }
         let has_stream = access
             .check(right, stream)
             .map(|()| true)
@@ -232,7 +234,7 @@ impl<'a> KeyRights<'a> {
         }
     }
 
-    /// Refuses a list within a protected folder that would always be empty.
+    /// Refuses a list within a protected directory that would always be empty.
     pub(crate) fn check_list(&self, prefix: &str) -> Result<(), AccessError> {
         // This is the stored form of `/`. Released tools list it before each export, to learn what
         // the cluster supports. They still get only the keys that they may read.

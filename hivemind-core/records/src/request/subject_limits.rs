@@ -6,7 +6,7 @@
 
 use super::Refusal;
 use super::error::shown;
-use crate::model::{PROTECTED, SHORT_BYTES, SubjectFilter};
+use crate::model::{SHORT_BYTES, SubjectFilter, without_mark_prefix};
 
 /// The maximum number of tokens without the feature.
 const SHORT_TOKENS: usize = 32;
@@ -35,10 +35,7 @@ pub(crate) fn check_bytes(text: &str) -> Result<(), Refusal> {
 pub(crate) fn check_short(text: &str, separator: char) -> Result<(), Refusal> {
     check_bytes(text)?;
     for filter in text.split(' ') {
-        let path = filter
-            .strip_prefix(PROTECTED)
-            .filter(|_| separator == '/')
-            .unwrap_or(filter);
+        let path = without_mark_prefix(filter, separator);
         if path.split(separator).count() > SHORT_TOKENS {
             return Err(needs_feature(text));
         }

@@ -190,6 +190,9 @@ impl Block {
 
     /// `None` if the block is malformed, or has no such entry.
     pub(super) fn entry(&self, number: usize) -> Option<Entry<'_>> {
+        if number >= self.len {
+            return None;
+        }
         let end_of = |number: usize| {
             Some(
                 u32::from_le_bytes(*self.bytes.get(self.ends + 4 * number..)?.first_chunk()?)
@@ -197,7 +200,7 @@ impl Block {
             )
         };
         let start = number.checked_sub(1).map_or(Some(0), end_of)?;
-        let end = end_of(number).filter(|_| number < self.len)?;
+        let end = end_of(number)?;
         let (&[key_0, key_1, value_0, value_1], rest) =
             self.bytes.get(start..end)?.split_first_chunk()?;
         let (key, rest) = rest.split_at_checked(u16::from_le_bytes([key_0, key_1]).into())?;

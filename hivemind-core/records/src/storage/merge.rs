@@ -40,10 +40,12 @@ pub(super) fn choose_merge<'a>(parts: &'a [Part], is_ascending: bool, sizes: Siz
     let removed: u64 = parts.iter().map(|part| part.removed_bytes).sum();
     let is_wasteful = removed > kept.max(sizes.memory_bytes / 8);
     let emptiest = || {
+        if !is_wasteful {
+            return None;
+        }
         parts
             .iter()
             .min_by_key(|part| part.bytes() * 64 / part.file.head.bytes.max(1))
-            .filter(|_| is_wasteful)
     };
     // A file that the limits are emptying needs no merge to go away.
     let is_left_alone = |part: &Part| {

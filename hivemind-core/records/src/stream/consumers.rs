@@ -60,17 +60,15 @@ impl Stream {
             .ok_or_else(|| Refusal::NoSuchConsumer {
                 consumer: name.clone(),
             })?;
-        for prefix in consumer
-            .filter()
-            .topics(self.config.separator())
-            .filter(|_| consumer.is_caught_up)
-        {
-            if self
-                .caught_up
-                .get_mut(&Subject::prefix(prefix))
-                .is_some_and(|names| names.remove(name).is_some() && names.is_empty())
-            {
-                self.caught_up.remove(&Subject::prefix(prefix));
+        if consumer.is_caught_up {
+            for prefix in consumer.filter().topics(self.config.separator()) {
+                if self
+                    .caught_up
+                    .get_mut(&Subject::prefix(prefix))
+                    .is_some_and(|names| names.remove(name).is_some() && names.is_empty())
+                {
+                    self.caught_up.remove(&Subject::prefix(prefix));
+                }
             }
         }
         consumer.stop_following(self.last);
@@ -78,15 +76,13 @@ impl Stream {
     }
 
     pub(crate) fn insert_consumer(&mut self, name: StreamName, consumer: Consumer) {
-        for prefix in consumer
-            .filter()
-            .topics(self.config.separator())
-            .filter(|_| consumer.is_caught_up)
-        {
-            self.caught_up
-                .entry(Subject::prefix(prefix))
-                .or_default()
-                .insert(name.clone());
+        if consumer.is_caught_up {
+            for prefix in consumer.filter().topics(self.config.separator()) {
+                self.caught_up
+                    .entry(Subject::prefix(prefix))
+                    .or_default()
+                    .insert(name.clone());
+            }
         }
         self.consumers.insert(name, consumer);
     }

@@ -164,9 +164,10 @@ impl Stream {
             } else {
                 self.held_entry(&subject)?
             };
-            if let Some(KeyState {
-                delays, delays_end, ..
-            }) = self.keys.as_mut().filter(|_| delay_ms > 0)
+            if delay_ms > 0
+                && let Some(KeyState {
+                    delays, delays_end, ..
+                }) = &mut self.keys
             {
                 if delays.len().is_multiple_of(256) {
                     *delays = std::mem::take(delays)

@@ -159,11 +159,12 @@ impl Stream {
             max_bytes,
             ..
         } = self.config;
-        max_age_ms
-            .or(max_records)
-            .or(max_bytes)
-            .filter(|_| self.records.lost.is_empty())
-            .map_or(0, |_| self.history.bytes)
+        let has_limit = max_age_ms.or(max_records).or(max_bytes).is_some();
+        if has_limit && self.records.lost.is_empty() {
+            self.history.bytes
+        } else {
+            0
+        }
     }
 
     /// The size of all records without [`Stream::history_bytes`].
@@ -190,7 +191,7 @@ impl Stream {
             .ok_or_else(|| Refusal::NotATable { what: what.into() })
     }
 
-    /// The whole record, with the present end of its lifetime.
+    /// The whole record, with the present end of its TTL.
     pub(super) fn load(&self, record: StoredRecord) -> Result<Arc<Record>, FileError> {
         let end = self.lifetimes.end_of(record.head.revision)?;
         record.load(end)
@@ -270,7 +271,7 @@ impl Stream {
             .map(|(found, _)| found))
     }
 
-    /// `None` if the key does not exist, or has no lifetime.
+    /// `None` if the key does not exist, or has no TTL.
     pub(super) fn end_of_lifetime(&self, key: &Subject) -> Result<Option<Timestamp>, FileError> {
         self.newest_revision(key)?
             .map_or(Ok(None), |revision| self.lifetimes.end_of(revision))
@@ -498,8 +499,8 @@ impl Stream {
         last: &mut Revision,
         now: Timestamp,
     ) -> Result<(), ReadError> {
-        // Earlier versions let a mark have a lifetime or a session. It loses these instead, so its
-        // path stays protected.
+        // Earlier versions let a mark have a TTL or a session. It loses these instead, so its path
+        // stays protected.
         let is_deletion = !(self.is_paced && subject.as_str().starts_with(PROTECTED));
         *last = last.next();
         let record = Record {
@@ -538,13 +539,9 @@ impl Stream {
         entry: Newest,
         is_deletion: bool,
     ) -> Result<(), ReadError> {
-        for version in [
-            former.filter(|_| self.config.is_table),
-            is_deletion.then_some(entry),
-        ]
-        .into_iter()
-        .flatten()
-        {
+        // In a log, a record does not replace the former one of its subject.
+        let replaced = if self.config.is_table { former } else { None };
+        for version in replaced.into_iter().chain(is_deletion.then_some(entry)) {
             self.history.add(
                 Replaced {
                     by: entry.revision,
@@ -567,7 +564,7 @@ impl Stream {
         self.config.is_table && revision > self.summed_after
     }
 
-    /// Whether a lost record had this body and no lifetime, according to the indexes.
+    /// Whether a lost record had this body and no TTL, according to the indexes.
     pub(super) fn had_body(&self, entry: Newest, body: &[u8]) -> Result<bool, FileError> {
         Ok(entry.checksum == Some(crc32fast::hash(body))
             && self.lifetimes.end_of(entry.revision)?.is_none())
@@ -596,7 +593,10 @@ impl Stream {
             ..
         } = record;
         let size = record.size();
-        let mut attributes = given.filter(|_| !is_deletion).unwrap_or_default();
+        let mut attributes = match given {
+            Some(given) if !is_deletion => given,
+            _ => Attributes::default(),
+        };
         let checksum = self
             .has_checksum(revision)
             .then(|| crc32fast::hash(&record.body));
@@ -671,7 +671,7 @@ impl Stream {
         Ok(())
     }
 
-    /// Adds a record to a copy of a table, unless that has a newer one of the key. Returns whether
+    /// Adds a record to a cache of a table, unless that has a newer one of the key. Returns whether
     /// it was added.
     pub(super) fn add_to_copy(&mut self, record: &Arc<Record>) -> bool {
         if self
@@ -682,7 +682,7 @@ impl Stream {
         {
             return false;
         }
-        // The records of a copy arrive in any order.
+        // The records of a cache arrive in any order.
         self.restart_limits();
         self.insert(Record::clone(record), Some(Attributes::default()))
             .expect("a copy has no files");
@@ -691,7 +691,7 @@ impl Stream {
         true
     }
 
-    /// Gives a record a new lifetime.
+    /// Gives a record a new TTL.
     pub(super) fn renew(
         &mut self,
         subject: &Subject,
@@ -716,7 +716,7 @@ impl Stream {
         Ok(())
     }
 
-    /// The first end of a lifetime, or of a timeout of a consumer.
+    /// The first end of a TTL, or of a timeout of a consumer.
     pub(super) fn next_due(&self) -> Result<Option<Timestamp>, FileError> {
         Ok(self
             .consumers
@@ -726,8 +726,8 @@ impl Stream {
             .min())
     }
 
-    /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this
-    /// time, or its clock has jumped.
+    /// Moves the ends of all TTLs and timeouts, because the region had no leader for this time, or
+    /// its clock has jumped.
     pub(super) fn postpone(&mut self, pause_ms: u64) {
         self.lifetimes.paused_ms = self.lifetimes.paused_ms.saturating_add(pause_ms);
         self.postpone_delays(pause_ms);

@@ -291,13 +291,15 @@ impl TryFrom<EncodedClusterState> for ClusterState {
         if !encoded.trust.is_valid(&encoded.raft_members) {
             return Err(InvalidStateError::TrustedCas);
         }
-        let all_neighborhoods = encoded
-            .neighborhoods
-            .iter()
-            .filter(|_| encoded.scope == Scope::All);
-        let homes = all_neighborhoods
-            .flat_map(|(id, neighborhood)| neighborhood.members.iter().map(|node| (*node, *id)))
-            .collect();
+        let homes = if encoded.scope == Scope::All {
+            encoded
+                .neighborhoods
+                .iter()
+                .flat_map(|(id, neighborhood)| neighborhood.members.iter().map(|node| (*node, *id)))
+                .collect()
+        } else {
+            OrdMap::new()
+        };
         let cluster_state = ClusterState {
             cluster: encoded.cluster,
             limits: encoded.limits,

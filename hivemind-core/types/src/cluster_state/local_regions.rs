@@ -1,4 +1,5 @@
-//! *Local regions*: those whose voters are all in one site. They work while that site is cut off.
+//! *Local regions*: those whose voters are all in one site. They work while that site is
+//! partitioned.
 
 use super::ClusterState;
 use crate::ids::NodeId;
@@ -35,8 +36,10 @@ impl ClusterState {
 
     /// The ship that has all voters of a region, if there is one.
     pub fn ship_of_region(&self, region: &RegionInfo) -> Option<&str> {
+        if !region.voters.iter().all(|voter| self.is_aboard(*voter)) {
+            return None;
+        }
         self.site_of_region(region)
-            .filter(|_| region.voters.iter().all(|voter| self.is_aboard(*voter)))
     }
 
     /// Whether a member can send requests to a region. Only its own site reaches a region on a

@@ -79,8 +79,8 @@ const GENERATION_STEP: u64 = 1 << 32;
 
 /// The entry in `restarting` of a voter or learner that failed.
 const FAILED: Timestamp = Timestamp(0);
-/// The restart deadline of a member that is [cut off](ClusterState::is_cut_off). All later times
-/// are real ones.
+/// The restart deadline of a member that is [partitioned](ClusterState::is_cut_off). All later
+/// times are real ones.
 const CUT_OFF: Timestamp = Timestamp(1);
 
 /// A list of members that every node knows, whatever its scope. So a host finds its subscribers,
@@ -98,9 +98,11 @@ impl MemberList {
     /// The lists that `member` belongs to.
     fn of(member: &MemberInfo) -> impl Iterator<Item = MemberList> + '_ {
         let subscribers = |role: &RoleSpec| {
+            if member.is_behind_nat() {
+                return Vec::new();
+            }
             role.subscribes
                 .iter()
-                .filter(|_| !member.is_behind_nat())
                 .cloned()
                 .map(MemberList::Subscribers)
                 .collect::<Vec<_>>()
@@ -221,7 +223,7 @@ pub struct ClusterState {
     deleted_regions: DeletedRegions,
     /// The Raft group of the last region that was created.
     last_region: GroupId,
-    /// In every scope, since each node checks the reads of its own copies of tables.
+    /// In every scope, since each node checks the reads of its own caches of tables.
     are_grants_on: bool,
     /// In every scope, since each node detects failures.
     timing: Option<Timing>,
@@ -308,7 +310,7 @@ impl ClusterState {
         cluster_state
     }
 
-    /// Sets the public half of the recovery key of a new cluster.
+    /// Sets the public recovery key of a new cluster.
     pub fn with_recovery_key(self, recovery_key: Option<PublicKey>) -> ClusterState {
         ClusterState {
             recovery_key,
@@ -335,7 +337,7 @@ impl ClusterState {
         self.floor = index.next();
         // A region that had no voters yet may have started after the last event. Other first voters
         // would begin a second history under its id. A state machine stays if a host holds its
-        // copy. The control plane gives it a new id.
+        // replica. The control plane gives it a new id.
         let stays = |(group, region): &(GroupId, RegionInfo)| {
             !region.reported.is_empty() || (group.is_state_machine() && !region.leaving.is_empty())
         };
@@ -367,7 +369,7 @@ impl ClusterState {
         }
     }
 
-    /// The public half of the recovery key. `None` if the cluster has none.
+    /// The public recovery key. `None` if the cluster has none.
     pub fn recovery_key(&self) -> Option<PublicKey> {
         self.recovery_key
     }
@@ -592,7 +594,7 @@ impl ClusterState {
     }
 
     /// The members that announced a restart, in every scope, with the latest time of their return.
-    /// The time is 0 for voters that failed, and 1 for members that are cut off.
+    /// The time is 0 for voters that failed, and 1 for members that are partitioned.
     pub fn restarting(&self) -> &OrdMap<NodeId, Timestamp> {
         &self.restarting
     }
@@ -627,8 +629,8 @@ impl ClusterState {
         group > self.last_region
     }
 
-    /// Whether a member may bring a copy of a region into the cluster: it takes part in the region,
-    /// or is a voter of the cluster.
+    /// Whether a member may bring a replica of a region into the cluster: it takes part in the
+    /// region, or is a voter of the cluster.
     pub fn may_have_region(&self, node: NodeId, name: &RegionName) -> bool {
         self.raft_members.contains_key(&node)
             || self.has_role(node, name)
@@ -693,7 +695,7 @@ impl ClusterState {
         self.are_grants_on
     }
 
-    /// Whether a member or credential with these grants has a right on a stream.
+    /// Whether a member or credential with these grants has a permission on a stream.
     pub fn allows(&self, grants: &Grants, right: Right, region: &str, stream: &str) -> bool {
         !self.are_grants_on || grants.allow(right, region, stream)
     }
@@ -811,7 +813,7 @@ impl ClusterState {
     }
 
     /// Whether a voter or learner of any Raft group has failed, and stays a member until it is
-    /// replaced. Also true for a member that [is cut off](ClusterState::is_cut_off). In every
+    /// replaced. Also true for a member that [is partitioned](ClusterState::is_cut_off). In every
     /// scope.
     pub fn has_failed(&self, node: NodeId) -> bool {
         self.restarting

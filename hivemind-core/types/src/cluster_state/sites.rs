@@ -1,4 +1,4 @@
-//! The sites of members and neighborhoods, and the members that are cut off from the voters.
+//! The sites of members and neighborhoods, and the members that are partitioned from the voters.
 
 use std::sync::Arc;
 
@@ -24,11 +24,15 @@ impl ClusterState {
         &'a self,
         site: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
-        let members = site
-            .filter(|_| self.has_feature(SITES))
+        let members = if site.is_some() && self.has_feature(SITES) {
+            Some(self.members.values())
+        } else {
+            None
+        };
+        members
             .into_iter()
-            .flat_map(|_| self.members.values());
-        members.filter(move |member| member.is_subscriber() && member.site() == site)
+            .flatten()
+            .filter(move |member| member.is_subscriber() && member.site() == site)
     }
 
     /// Whether this slice has a member among its [`ClusterState::subscribers_in`].
@@ -49,7 +53,7 @@ impl ClusterState {
         self.member(node).is_some_and(|member| member.is_aboard())
     }
 
-    /// The neighborhoods without `own`, unless they are empty, cut off, or on a ship.
+    /// The neighborhoods without `own`, unless they are empty, partitioned, or on a ship.
     pub fn other_neighborhoods_ashore(
         &self,
         own: NodeId,
@@ -85,9 +89,9 @@ impl ClusterState {
         self.restarting.get(&node) == Some(&CUT_OFF)
     }
 
-    /// Whether a member has a mark that does not count in its own site: it is only cut off, or on a
-    /// ship. There it may be repaired weeks before it can lift the mark. In a view, this also holds
-    /// for a failed member of a cut-off site that answers again.
+    /// Whether a member has a mark that does not count in its own site: it is only partitioned, or
+    /// on a ship. There it may be repaired weeks before it can lift the mark. In a view, this also
+    /// holds for a failed member of a partitioned site that responds again.
     pub fn may_run_in_its_site(&self, node: NodeId) -> bool {
         self.is_cut_off(node)
             || (self.has_failed(node)
@@ -95,8 +99,8 @@ impl ClusterState {
     }
 
     /// Whether a member has failed, and keeps its id only because it has a site. So it can return
-    /// while that site is cut off. Lists show it as a host that is down, and not as a member. False
-    /// if it is out of scope.
+    /// while that site is partitioned. Lists show it as a host that is down, and not as a member.
+    /// False if it is out of scope.
     pub fn is_dormant(&self, node: NodeId) -> bool {
         if !self.has_failed(node) || self.may_run_in_its_site(node) || self.stays_when_down(node) {
             return false;

@@ -60,10 +60,11 @@ impl FromStr for RunId {
 
     fn from_str(text: &str) -> Result<Self, RunIdError> {
         let number = |text: &str| {
-            text.parse::<u32>()
-                .ok()
-                .filter(|_| !text.starts_with('+'))
-                .map(u64::from)
+            // `parse` would accept a sign.
+            if text.starts_with('+') {
+                return None;
+            }
+            text.parse::<u32>().ok().map(u64::from)
         };
         let parse = |(high, low)| Some(RunId((number(high)?.checked_sub(1)? << 32) | number(low)?));
         text.split_once('.').and_then(parse).ok_or(RunIdError)
@@ -85,7 +86,8 @@ pub struct RunSpec {
     /// Only for [`SHELL_COMMAND`]: the user that runs the program. `None`: the user that runs
     /// commands on the host.
     pub user: Option<String>,
-    /// Only for [`SHELL_COMMAND`]: the absolute path of the folder in which it runs. `None`: `/`.
+    /// Only for [`SHELL_COMMAND`]: the absolute path of the directory in which it runs. `None`:
+    /// `/`.
     pub folder: Option<String>,
     /// Only for [`SHELL_COMMAND`]: additional environment variables.
     pub environment: Vec<(String, String)>,
@@ -143,7 +145,7 @@ pub enum RunSpecError {
         "only the method {SHELL_COMMAND} takes a user, a folder, environment variables, or limits for memory, files and processes"
     )]
     NotAShellCommand,
-    /// The folder is not absolute, or the name of a variable is invalid.
+    /// The directory is not absolute, or the name of a variable is invalid.
     #[error(
         "the folder must be an absolute path, and the name of a variable has letters, digits and '_', and does not start with a digit"
     )]
@@ -292,7 +294,7 @@ impl RunSpec {
 pub struct RunRequest {
     /// The cluster of the targets.
     pub cluster: ClusterId,
-    /// A random number. A target recognizes a repeated run by it.
+    /// A random number. A target recognizes a retried run by it.
     pub nonce: u128,
     /// When it was signed, by the clock of the sender.
     pub created: Timestamp,
@@ -328,7 +330,7 @@ impl RunRequest {
 pub struct SignedRun {
     /// What was signed.
     pub request: RunRequest,
-    /// The public half of the signing key.
+    /// The public key of the signer.
     pub signer: PublicKey,
     /// The signature of the request, by the key of the sender.
     pub signature: Signature,
@@ -431,7 +433,7 @@ impl End {
 pub struct TargetResult {
     /// How it ended.
     pub end: End,
-    /// Why, for people. Empty if the program ended by itself.
+    /// Why, for people. Empty if the program ended on its own.
     pub reason: String,
     /// What it printed. `None` if it did not start, or was interrupted.
     pub output: Option<OutputSummary>,
