@@ -55,8 +55,8 @@ pub use state::snapshot::files_of_snapshot;
 
 #[doc(hidden)]
 pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to programs, and can change
-    //! in any release.
+    //! What only other crates of the workspace need. It is not offered to applications, and can
+    //! change in any release.
 
     pub use crate::handlers::admission::consul_switch::CONSUL_SWITCH_TABLE;
     pub use crate::handlers::admission::problem_hooks::{

@@ -367,7 +367,7 @@ crate::encoded_as_text!(NodeName::new, SectionKind::new);
 
 /// The id of a Raft group. A node may be a voter of several groups.
 ///
-/// The id tells the content of the group, so a log or a copy needs no cluster state to be
+/// The id tells the content of the group, so a log or a replica needs no cluster state to be
 /// understood. Of two regions, the later one has the greater id, whatever their contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct GroupId(pub u32);
@@ -413,7 +413,7 @@ impl GroupId {
         }
     }
 
-    /// Whether the group replicates the state machine of a program.
+    /// Whether the group replicates the state machine of an application.
     pub fn is_state_machine(self) -> bool {
         self.0 & Self::STATE_MACHINE_BIT != 0
     }
@@ -469,7 +469,7 @@ impl GroupId {
     /// The slot with the names of the regions in which a node takes part.
     pub const REGION_LABELS: GroupId = GroupId::slot(u16::MAX);
 
-    /// A place on disk for a copy of a region that is set aside. `number` is at least 1. No Raft
+    /// A place on disk for a replica of a region that is set aside. `number` is at least 1. No Raft
     /// group has such an id. A slot gets only `RaftWrite::Snapshot` and `RaftWrite::Clear`, and
     /// stays when Raft logs are dropped.
     pub const fn slot(number: u16) -> GroupId {

@@ -21,17 +21,17 @@ pub enum InjectedBug {
     AcceptedStaleEpoch,
     /// S6: a node accepts frames from a former generation.
     AcceptedFormerGeneration,
-    /// S7: a voter answers a linearizable read from its own applied state.
+    /// S7: a voter responds to a linearizable read from its own applied state.
     StaleRead,
-    /// S7: a voter answers all queries about a region from its own copy, without a linearizable
-    /// read.
+    /// S7: a voter responds to all queries about a region from its own replica, without a
+    /// linearizable read.
     UnconfirmedAnswer,
     /// S8: a voter acknowledges log entries before they are durable.
     EarlyAcknowledgment,
     /// S8: a voter that has lost the log of a region starts with its initial data, like a founder.
     /// A log without a snapshot would do no harm: it does not vote.
     LostCopyStartsEmpty,
-    /// L1: a config without an answer is not offered again, and subscribers do not compare their
+    /// L1: a config without a response is not offered again, and subscribers do not compare their
     /// configs.
     ConfigsNotRepaired,
     /// L2: one failure report removes a member, and the leader does not probe the member itself.
@@ -41,7 +41,7 @@ pub enum InjectedBug {
     /// S9: every eighth config of a host has the seq of its first one.
     RepeatedSeq,
     /// S9: a follower does not apply every fourth command of a region, so the watchers that it
-    /// answers miss records.
+    /// serves miss records.
     SkippedCommand,
     /// S9: readers of a consumer settle records before they have processed them.
     EarlySettlement,
@@ -49,9 +49,9 @@ pub enum InjectedBug {
     SharedReaderName,
     /// S9: a client sends a batch with an unknown outcome again under another number.
     RenumberedBatch,
-    /// S9: the holder of a lease counts its lifetime from the response, and not from its request.
+    /// S9: the holder of a lease counts its TTL from the response, and not from its request.
     LeaseCountsFromResponse,
-    /// S9: if the wall clock of a region's leader jumps ahead, lifetimes and timeouts end.
+    /// S9: if the wall clock of a region's leader jumps ahead, TTLs and timeouts end.
     ClockJumpEndsLifetimes,
     /// S10: a target starts a command again after a crash, although the run does not ask for that.
     InterruptedCommandRepeated,
@@ -61,12 +61,12 @@ pub enum InjectedBug {
     UnverifiedRun,
     /// S11: voters continue a run whose credential was revoked.
     RevokedRunContinues,
-    /// S12: a host deletes its copy of a region when another host has recovered the region.
+    /// S12: a host deletes its replica of a region when another host has recovered the region.
     EndedGroupDeletesCopy,
-    /// S12: a voter that was replaced while it was down deletes its copies of regions when it joins
-    /// again.
+    /// S12: a voter that was replaced while it was down deletes its replicas of regions when it
+    /// joins again.
     ReplacedVoterDeletesCopy,
-    /// S12: a former voter deletes its copy of `global` when it follows a recovery.
+    /// S12: a former voter deletes its replica of `global` when it follows a recovery.
     FormerVoterDeletesGlobal,
     /// S14: a voter is replaced as soon as it is down.
     VotesMoveAtOnce,
@@ -76,10 +76,10 @@ pub enum InjectedBug {
     StuckDiskLeads,
     /// A voter that has forgotten entries which it acknowledged continues to vote.
     ForgetfulVoterStays,
-    /// A voter that does not answer Raft messages is neither replaced nor reported.
+    /// A voter that does not respond to Raft messages is neither replaced nor reported.
     SilentVoterStays,
     /// A node that is not a voter sends a read to one voter only, even if that voter does not
-    /// answer.
+    /// respond.
     ReadsNotRetried,
     /// S7: the leader does not tell its rounds apart, so a late heartbeat response confirms later
     /// reads.
@@ -90,7 +90,7 @@ pub enum InjectedBug {
     UnboundedAppends,
     /// S12: files of records are deleted although the snapshot on disk still names them.
     FilesOfSnapshotRemoved,
-    /// S9: a block of records counts as intact if it has a right CRC, even if it is from another
+    /// S9: a block of records counts as intact if it has a correct CRC, even if it is from another
     /// file or place.
     UnboundChecksums,
     /// L6: a node sends the body of a request again after a fixed time, although its connection
@@ -106,7 +106,7 @@ pub enum InjectedBug {
     /// S16: the view lacks the configs of the hosts that are down.
     LastConfigsDropped,
     /// S17: when its link returns, a site drops the configs of its own hosts that the voters have
-    /// marked as cut off.
+    /// marked as partitioned.
     CutOffSiteHidesItself,
     /// S5: a host that returns with a new id has no config until its new one arrives.
     ReturningHostForgotten,
@@ -115,9 +115,9 @@ pub enum InjectedBug {
     /// S8: a voter ignores the evidence that its disk has lost entries, and elects a leader that
     /// lacks them.
     LostEntriesIgnored,
-    /// L7: a leader that is short of room stays leader, and the fullest disk limits a region.
+    /// L7: a leader that is short of disk space stays leader, and the fullest disk limits a region.
     ShortVoterStopsWrites,
-    /// S19: a recovered group starts with its initial data, and not with the chosen copy.
+    /// S19: a recovered group starts with its initial data, and not with the chosen replica.
     RecoveryStartsEmpty,
     /// S20: a node runs the log of a state machine that it has not installed.
     DaemonRunsStateMachine,
@@ -125,7 +125,7 @@ pub enum InjectedBug {
     EffectsIgnored,
     /// S18: the leader compares the effects of a follower with those of other entries.
     OtherEffectsCompared,
-    /// S18: an outvoted follower keeps its copy.
+    /// S18: an outvoted follower keeps its replica.
     VerdictIgnored,
     /// S21: the leader of a state machine raises the version to its own, whatever the other voters
     /// support.
@@ -136,9 +136,9 @@ pub enum InjectedBug {
     ResultsNotCompared,
     /// L6: a ship gets each change of a config, although it does not use it.
     UnusedChangesSent,
-    /// L1: a cut-off site ignores a host that had failed before the cut, and runs again.
+    /// L1: a partitioned site ignores a host that had failed before the cut, and runs again.
     RevivedHostIgnored,
-    /// S5: a suspect leaves the answers, although its ports are open.
+    /// S5: a suspect leaves rotation, although its ports are open.
     SuspectsHidden,
     /// L1: the shore sends its events to a ship that lacks an enabled feature.
     RefusedShipInformed,

@@ -1,5 +1,5 @@
-//! What only other crates of hivemind need. It is not offered to programs, and may change with any
-//! version.
+//! What only other crates of hivemind need. It is not offered to applications, and may change with
+//! any version.
 
 use crate::cluster_state::ClusterState;
 pub use crate::diagnosis::{
@@ -44,11 +44,11 @@ pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a crate::ids::SectionKind>
     crate::wire::member_info::fit_one_host(roles)
 }
 
-/// The section with what programs have announced on a host while its site was cut off. The node
+/// The section with what clients have announced on a host while its site was partitioned. The node
 /// publishes it, and no role declares it.
 pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
 
-/// Sets the members of the node's site that the voters have marked as failed, and that answer
+/// Sets the members of the node's site that the voters have marked as failed, and that respond
 /// again.
 pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::ids::NodeId>) {
     view.cluster_state.local.revived = members;

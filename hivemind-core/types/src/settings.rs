@@ -38,13 +38,13 @@ pub struct Settings {
     /// at once, and those within this time after it share an update. Default 10 ms. Higher: less
     /// work during many changes. Lower: these take effect sooner.
     pub role_update_delay: Duration,
-    /// A join, resume or resync request without an answer is repeated after this time, with jitter.
+    /// A join, resume or resync request without a response is retried after this time, with jitter.
     /// Default 500 ms. Higher: less load on a busy control plane. Lower: faster joins if packets
     /// are lost.
     pub admission_retry: Duration,
     /// If a frame of an earlier start of a node arrives this long after the first frame of a later
     /// start, two processes share the id. Default 3 s. Higher: tolerates slower networks. Lower:
-    /// detects copied data folders sooner.
+    /// detects copied data directories sooner.
     pub duplicate_after: Duration,
     /// The optional features that this node supports. Default: all that this build knows. A node
     /// that lacks an enabled feature stops.
@@ -62,8 +62,8 @@ pub struct MembershipSettings {
     /// failures are found sooner. A failed node is probed after 1 period in the median, and after
     /// 4.6 periods at the 99th percentile.
     pub probe_period: Duration,
-    /// If a neighbor does not answer a probe within this time, other neighbors are asked to probe
-    /// it. Default 200 ms; limited to half of `probe_period`. Higher: tolerates slow links.
+    /// If a neighbor does not respond to a probe within this time, other neighbors are asked to
+    /// probe it. Default 200 ms; limited to half of `probe_period`. Higher: tolerates slow links.
     pub probe_timeout: Duration,
     /// The number of neighbors that are asked to probe it. Default 3. Higher: tolerates packet
     /// loss, at the cost of more packets.
@@ -85,7 +85,7 @@ pub struct MembershipSettings {
     pub confirm_interval: Duration,
     /// A failure report is repeated at this interval while the failure lasts. Default 500 ms.
     pub failure_report_interval: Duration,
-    /// After a change of neighborhoods, a node answers probes of the former one for this time.
+    /// After a change of neighborhoods, a node responds to probes of the former one for this time.
     /// Default 10 s. Higher: fewer false alarms by members that learn of the change late.
     pub overlap_period: Duration,
     /// The number of members of other neighborhoods that a node stays in contact with. Default 3.
@@ -96,8 +96,8 @@ pub struct MembershipSettings {
     /// Higher: less traffic, up to the idle timeout of connections. Lower: failed peers are
     /// replaced sooner.
     pub sample_period: Duration,
-    /// A remote peer that does not answer within this time is asked once more, and replaced after a
-    /// second timeout. Default 2 s. Higher: tolerates slow links.
+    /// A remote peer that does not respond within this time is asked once more, and replaced after
+    /// a second timeout. Default 2 s. Higher: tolerates slow links.
     pub sample_timeout: Duration,
     /// The interval at which delegates of each neighborhood report to a voter. If a neighborhood is
     /// silent for three intervals, voters probe its members. The same applies to each member behind
@@ -122,7 +122,7 @@ pub struct RaftSettings {
     pub snapshot_entries: u64,
     /// The maximum number of pending proposals. Default 1,024. Further ones are refused as busy.
     pub max_proposals: usize,
-    /// A proposal or read without an answer is given up after this time. Default 5 s.
+    /// A proposal or read without a response is given up after this time. Default 5 s.
     pub proposal_timeout: Duration,
 }
 
@@ -132,7 +132,7 @@ pub struct ControlSettings {
     /// The maximum number of members that follow the Raft log. Default 3. An odd number of them
     /// vote; a remaining one is a learner. See [`ControlSettings::voters_among`].
     pub voters: usize,
-    /// The leader replaces a voter or learner that has not answered for this time, if another
+    /// The leader replaces a voter or learner that has not responded for this time, if another
     /// member is eligible. If an even number of voters remains for this time, one becomes a
     /// learner. Default 30 s. Higher: tolerates longer pauses. Lower: restores fault tolerance
     /// sooner. The [times of the cluster](Timing) override it.
@@ -167,8 +167,8 @@ pub struct ControlSettings {
     /// Which nodes may join: every node with a certificate of the cluster (default), or only those
     /// with an enrolled key. Takes effect only when a cluster is bootstrapped.
     pub admission: AdmissionPolicy,
-    /// The public half of the recovery key, with which an operator can recover the cluster if it
-    /// loses the majority of its voters. Takes effect only when a cluster is bootstrapped.
+    /// The public recovery key, with which an operator can recover the cluster if it loses the
+    /// majority of its voters. Takes effect only when a cluster is bootstrapped.
     pub recovery_key: Option<PublicKey>,
 }
 
@@ -179,9 +179,9 @@ pub struct RegionSettings {
     /// deletions. Default `u64::MAX`: the disk is the limit, or 256 MiB for a region that is only
     /// in memory.
     pub max_bytes: u64,
-    /// If the disk with the data folder has less free space than this and than a twentieth of its
-    /// size, the node accepts only deletions as the leader of a region. The control plane goes on.
-    /// Default 1 GiB.
+    /// If the disk with the data directory has less free space than this and than a twentieth of
+    /// its size, the node accepts only deletions as the leader of a region. The control plane goes
+    /// on. Default 1 GiB.
     pub min_free_bytes: u64,
 }
 
@@ -212,19 +212,19 @@ pub struct EventSettings {
     /// A node that lacks events waits up to this time, at random, before it pulls them. Default 50
     /// ms.
     pub pull_jitter: Duration,
-    /// A node that gets no answer to a pull within this time asks another peer. Default 500 ms.
+    /// A node that gets no response to a pull within this time asks another peer. Default 500 ms.
     pub pull_timeout: Duration,
-    /// The maximum size of the events in one answer. Default 256 KiB.
+    /// The maximum size of the events in one response. Default 256 KiB.
     pub range_bytes: usize,
-    /// The maximum rate at which a node answers pulls, in bytes per second. Default 16 MiB. Higher:
-    /// many outdated nodes catch up sooner. Lower: less load on the network link.
+    /// The maximum rate at which a node responds to pulls, in bytes per second. Default 16 MiB.
+    /// Higher: many outdated nodes catch up sooner. Lower: less load on the network link.
     pub pull_bytes_per_second: usize,
     /// The share of this rate that one peer may use. Default 2 MiB. Higher: a node that is far
     /// behind catches up sooner. Lower: limits a member that floods this node with pulls.
     pub pull_bytes_per_second_per_peer: usize,
     /// If a member claims to have newer events but does not deliver them, its claims are ignored
-    /// for this time. Each repetition doubles the time, up to 16 times the setting. Default 1 s.
-    /// Higher: malicious members cause less work. Lower: forgives an honest mistake sooner.
+    /// for this time. Each retry doubles the time, up to 16 times the setting. Default 1 s. Higher:
+    /// malicious members cause less work. Lower: forgives an honest mistake sooner.
     pub distrust_period: Duration,
 }
 
@@ -236,8 +236,8 @@ pub struct ConfigSettings {
     /// A host also sends it to this many neighbors, which keep it in case the host fails.
     /// Default 2.
     pub offer_neighbors: usize,
-    /// A node that did not answer gets the config again after this time. A subscriber that does not
-    /// answer within this time counts as unresponsive. Default 500 ms. Higher: tolerates slow
+    /// A node that did not respond gets the config again after this time. A subscriber that does
+    /// not respond within this time counts as unresponsive. Default 500 ms. Higher: tolerates slow
     /// links. Lower: works around a lost node sooner.
     pub offer_retry: Duration,
     /// A subscriber forwards a config to this many others. Default 8. Higher: fewer hops to the
@@ -275,7 +275,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Settings for several nodes on one machine, for tests and trials. Requests are repeated
+    /// Settings for several nodes on one machine, for tests and trials. Requests are retried
     /// sooner, because packets are not lost there. Failure detection keeps its timing, because a
     /// busy machine must not look like a failed one.
     #[must_use]
@@ -285,7 +285,7 @@ impl Settings {
             ..Settings::default()
         };
         // The same election timeout in shorter ticks: if a voter was not connected yet, Raft
-        // repeats its messages sooner.
+        // resends its messages sooner.
         settings.raft.tick = Duration::from_millis(20);
         settings.raft.election_ticks = 25;
         // A host may offer its config before subscribers have joined.

@@ -38,7 +38,7 @@ pub struct View {
     /// id.
     #[doc(hidden)]
     pub configs: OrdMap<NodeId, Arc<SignedConfig>>,
-    /// What programs have registered for members, and for hosts outside the cluster
+    /// What clients have registered for members, and for hosts outside the cluster
     /// ([`NodeId::outside`]). The crate `hivemind-sections` has the format. Only nodes whose roles
     /// read services know it.
     #[doc(hidden)]
@@ -187,7 +187,7 @@ impl View {
     }
 }
 
-// These are not methods of the view, because programs are not offered them.
+// These are not methods of the view, because applications are not offered them.
 impl PortProbes {
     /// The results in a view. `None` if its node tries no ports.
     pub fn of(view: &View) -> Option<&Self> {
@@ -277,7 +277,7 @@ pub enum Availability {
     Restarting,
     /// It is unreachable.
     Down,
-    /// An operator took its services out of all answers.
+    /// An operator took its services out of rotation.
     Drained,
 }
 
@@ -289,7 +289,7 @@ pub struct ViewChanges {
     /// Members that joined, left or changed.
     #[doc(hidden)]
     pub members: OrdSet<NodeId>,
-    /// Hosts whose config was added, replaced or removed, or for which programs have registered
+    /// Hosts whose config was added, replaced or removed, or for which clients have registered
     /// something else.
     #[doc(hidden)]
     pub configs: OrdSet<NodeId>,

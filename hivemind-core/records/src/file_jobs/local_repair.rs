@@ -28,7 +28,8 @@
 //! - An unreadable record is counted as *missing*, not as deleted. A read that needs it fails, so
 //!   this replica cannot silently compute another result than the others.
 //! - Entries that are only [plausible](Evidence::Plausible) are a last resort. They are accepted
-//!   once all voters were asked in vain, or if the copy [continues alone](FileJobs::repair_alone).
+//!   once all voters were asked in vain, or if the replica [continues
+//!   alone](FileJobs::repair_alone).
 
 use std::collections::BTreeMap;
 use std::time::Duration;

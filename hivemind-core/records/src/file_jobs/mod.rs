@@ -76,7 +76,8 @@ pub(crate) struct FileJobs {
     pub(crate) local_repair: local_repair::LocalRepair,
     /// See [`RegionState::take_outdated`](crate::RegionState::take_outdated).
     pub(crate) is_outdated: bool,
-    /// Whether every voter has answered about the lost records. Only the leader knows.
+    /// Whether every voter has responded to the request for the lost records. Only the leader
+    /// knows.
     pub(crate) is_loss_confirmed: bool,
     /// Whether reads have failed for so long that their records may count as lost.
     pub(crate) is_fault_lasting: bool,
@@ -118,7 +119,7 @@ impl FileJobs {
         self.flush.is_none() && !self.merges.is_running() && !self.local_repair.is_running()
     }
 
-    /// Why the last job has failed. It is repeated.
+    /// Why the last job has failed. It is retried.
     pub(crate) fn failure(&self) -> Option<&FileError> {
         self.flush_failure
             .0
@@ -145,7 +146,7 @@ impl FileJobs {
         }
     }
 
-    /// Whether the missing records of a stream may return by themselves. A loss changes the results
+    /// Whether the missing records of a stream may return automatically. A loss changes the results
     /// of commands, so it must wait for that.
     pub(crate) fn awaits_disk(&self, stream: &Stream) -> bool {
         let is_being_examined =

@@ -438,7 +438,7 @@ impl Applier<'_> {
         Ok(wire::encode_result(Ok(Reply::Done)))
     }
 
-    /// Applies an operation, unless its step has a receipt.
+    /// Applies an operation, unless its step has an idempotency record.
     fn decide_once(
         &mut self,
         step: &RequestStep,
@@ -446,7 +446,7 @@ impl Applier<'_> {
         operation: Operation,
         now: Timestamp,
     ) -> Result<Vec<u8>, Fault> {
-        // Its sender counts the lifetime from the last request, so a repetition must renew again.
+        // Its sender counts the TTL from the last request, so a retry must renew again.
         if operation.is_renewal() {
             return self.decide(operation, now);
         }

@@ -1,4 +1,4 @@
-//! Answers for people who look around: the last changes of all tables, the keys of a folder, and
+//! Queries for people who look around: the last changes of all tables, the keys of a directory, and
 //! the rate of a stream. None has values.
 
 use std::ops::Bound;
@@ -70,7 +70,7 @@ pub(crate) fn last_changes(
 ) -> Result<Changes, ReadError> {
     let is_selected = |(name, stream): &(&StreamName, &Stream)| {
         (stream.config.is_table || name.as_str() == RUNS_STREAM)
-            // The clients of a voter or proxy borrow its rights.
+            // The clients of a voter or proxy borrow its permissions.
             && name.as_str() != ACME_TABLE
             && (query.streams.is_empty() || query.streams.contains(name))
             && stream.last > query.after
@@ -158,7 +158,7 @@ pub(crate) fn folder(
             _ if last.as_str() < prefix || last.is_empty() => {
                 Bound::Included(Subject::prefix(prefix))
             }
-            // The zero follows the slash, so this skips the folder.
+            // The zero follows the slash, so this skips the directory.
             Some(parent) => Bound::Included(Subject::prefix(&format!("{parent}0"))),
             None => Bound::Excluded(Subject::prefix(&last)),
         };

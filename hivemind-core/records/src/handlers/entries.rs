@@ -1,4 +1,4 @@
-//! Reads keys with their attributes, and says when the answer last changed.
+//! Reads keys with their attributes, and says when the response last changed.
 
 use hivemind_types::wire::grants::Right;
 

@@ -1,4 +1,4 @@
-//! Chooses the commands that the leader proposes by itself.
+//! Chooses the commands that the leader proposes automatically.
 
 use std::sync::Arc;
 
@@ -14,18 +14,18 @@ use crate::stream::Stream;
 
 /// While something is going to end, the time without a command stays below this part of its rest,
 /// or below [`MIN_IDLE_MS`]. A new leader cannot tell that time from the time without a leader, and
-/// adds both to all lifetimes.
+/// adds both to all TTLs.
 const IDLE_FRACTION: u64 = 20;
 const MIN_IDLE_MS: u64 = 1_000;
 
-/// Ends what has reached its age, lifetime or timeout.
+/// Ends what has reached its age, TTL or timeout.
 pub(crate) fn due_command(data: &RegionData, time: Timestamp) -> Option<Vec<u8>> {
     let delays = data
         .streams
         .values()
         .filter_map(Stream::last_delay)
         .filter(|end| *end > data.last_time);
-    // A lifetime that cannot be read ends after its repair.
+    // A TTL that cannot be read ends after its repair.
     let next_due = data
         .streams
         .values()

@@ -1,5 +1,5 @@
-//! Checks, applies and answers requests. A handler owns nothing: it borrows the subjects that it
-//! needs for one request.
+//! Checks and applies requests, and responds to them. A handler owns nothing: it borrows the
+//! subjects that it needs for one request.
 
 pub(crate) mod admission;
 pub(crate) mod apply;

@@ -12,7 +12,7 @@ use crate::request::wait_queue::Wanted;
 use crate::request::{Query, Refusal};
 use crate::state::data::RegionData;
 
-/// A waiter needs the right to take what it waits for, because its turn delays the others.
+/// A waiter needs permission to take what it waits for, because its turn delays the others.
 pub(crate) fn check_rights(
     data: &RegionData,
     wanted: &Wanted,

@@ -1,5 +1,5 @@
-//! What a node tells operators about a region: its problems, the damage of its copy, and its last
-//! changes.
+//! What a node tells operators about a region: its problems, the damage to its replica, and its
+//! last changes.
 
 use std::sync::Arc;
 
@@ -21,7 +21,7 @@ const MAX_REPORTED_CONSUMERS: usize = 4;
 /// The maximum number of streams that have a problem of their own.
 const MAX_REPORTED_STREAMS: usize = 4;
 
-/// What is wrong with the copy of one node.
+/// What is wrong with the replica of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Damage {

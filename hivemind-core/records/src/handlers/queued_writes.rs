@@ -17,7 +17,7 @@ use crate::stream::map::StreamMap;
 /// The chunks of an event wait this long for the rest. A ship can be away for weeks.
 const CHUNKS_TTL_MS: u64 = 30 * 24 * 3_600_000;
 
-/// A host sends its events in order, so this folder has at most one blob.
+/// A host sends its events in order, so this directory has at most one blob.
 fn folder_of(host: &NodeName) -> String {
     format!("queue/{host}")
 }
@@ -66,7 +66,7 @@ impl QueuedBatch {
         Ok(())
     }
 
-    /// The plain write that needs the same rights and capacity.
+    /// The plain write that needs the same permissions and capacity.
     pub(crate) fn to_write(&self) -> Operation {
         let records = self.events.iter().map(QueuedEvent::to_record).collect();
         Operation::Write {

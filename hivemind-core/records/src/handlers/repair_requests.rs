@@ -1,4 +1,4 @@
-//! The requests that voters send each other during a [repair](crate::repair), and their answers.
+//! The requests that voters send each other during a [repair](crate::repair), and their responses.
 
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +48,7 @@ pub(crate) enum Content {
     },
 }
 
-/// The answer to a [`Question`].
+/// The response to a [`Question`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Answer(pub(crate) Answered);
 
@@ -67,7 +67,7 @@ pub(crate) enum Answered {
 }
 
 impl Answer {
-    /// The answer of a node without a copy of the region.
+    /// The response of a node without a replica of the region.
     pub const NOTHING: Answer = Answer(Answered::Nothing);
 
     /// Whether its sender has met damage that it has not examined yet.
@@ -84,7 +84,7 @@ impl Answer {
     }
 }
 
-/// Answers another voter. No rights apply.
+/// Responds to another voter. No permissions apply.
 pub(crate) fn answer_voter(
     streams: &Streams,
     jobs: Option<&mut FileJobs>,

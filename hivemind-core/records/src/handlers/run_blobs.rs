@@ -1,4 +1,4 @@
-//! What a region keeps for runs besides their states, and the rights on it.
+//! What a region keeps for runs besides their states, and the permissions on it.
 //!
 //! | blob | written by | read by | ends |
 //! |---|---|---|---|
@@ -82,7 +82,7 @@ pub(super) fn upload(
 ) -> Result<u64, Fault> {
     let name = file_blob(upload);
     let before = blobs::length(&data.streams, &name)?;
-    // A late chunk must not shorten the lifetime of a run's file.
+    // A late chunk must not shorten the TTL of a run's file.
     if is_claimed(data, upload) {
         return Ok(before);
     }

@@ -52,8 +52,8 @@ pub struct Attributes {
     /// The revision of its first record. In storage, 0 stands for the revision of the record
     /// itself.
     pub created: Revision,
-    /// In a table, a number that only programs interpret. In a log, the time at which the record
-    /// was queued, or 0.
+    /// In a table, a number that only clients interpret. In a log, the time at which the record was
+    /// queued, or 0.
     pub flags: u64,
     /// The number of sessions that have acquired it since a transaction last set it without one.
     pub locks: u64,

@@ -1,5 +1,5 @@
-//! What is large crosses a link in chunks. Each is confirmed by itself, so a cut of the link wastes
-//! only those under way.
+//! What is large crosses a link in chunks. Each is confirmed separately, so a cut of the link
+//! wastes only those under way.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ const MAX_ROUND_TRIP: Duration = Duration::from_secs(4);
 /// One confirmation changes the size by at most this factor.
 const MAX_FACTOR: u64 = 4;
 
-/// Whether a node fetches its copies of a region's tables in chunks, because they cross the link of
+/// Whether a node fetches its caches of a region's tables in chunks, because they cross the link of
 /// its ship.
 pub fn reads_in_chunks(node: NodeId, region: &str, state: &ClusterState) -> bool {
     state.is_aboard(node) && state.has_feature(V0_1_3) && state.local_region(region, node).is_none()
@@ -46,8 +46,8 @@ pub struct ChunkSize {
     round_trip: Option<Duration>,
     /// The sum of the times of all chunks since the last failure.
     working_for: Duration,
-    /// Whether the last chunk has failed. Repetitions can pile up while the link is down, so they
-    /// must be cheap.
+    /// Whether the last chunk has failed. Retries can pile up while the link is down, so they must
+    /// be cheap.
     has_failed: bool,
 }
 

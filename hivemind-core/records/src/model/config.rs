@@ -63,7 +63,7 @@ impl StreamConfig {
 }
 
 /// A secret that all readers of a consumer need, for example to sign what they pass on. Only
-/// senders with the right `write` get it. `Debug` hides it.
+/// senders with the `write` permission get it. `Debug` hides it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReaderSecret(Arc<str>);
 

@@ -88,7 +88,7 @@ impl InstanceFilter {
         }
     }
 
-    /// Whether a copy with this filter takes the record. If not, it removes the key.
+    /// Whether a cache with this filter takes the record. If not, it removes the key.
     pub fn selects(&self, record: &Record) -> bool {
         if let Some(is_selected) = self.selects_key(record) {
             return is_selected;

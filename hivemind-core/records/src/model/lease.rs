@@ -1,8 +1,7 @@
 //! What the holder of a lease has to know.
 //!
-//! A lease is a record of a table with a lifetime, which its holder renews. The region ends it when
-//! the lifetime is over, and then another client can write it. The holder has to stop its work
-//! before.
+//! A lease is a record of a table with a TTL, which its holder renews. The region ends it when the
+//! TTL expires, and then another client can write it. The holder has to stop its work before.
 
 use std::time::Duration;
 
@@ -17,8 +16,8 @@ const ROUNDING: Duration = Duration::from_millis(2);
 
 /// A lease, as its holder sees it. All times are of one monotonic clock.
 ///
-/// The lifetime counts from the moment when the holder *sent* its last successful request, because
-/// the region may have received it at once, and delayed the response.
+/// The TTL counts from the moment when the holder *sent* its last successful request, because the
+/// region may have received it at once, and delayed the response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeldLease {
     token: Revision,

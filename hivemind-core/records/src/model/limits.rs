@@ -6,7 +6,7 @@ pub const MAX_STREAMS: usize = 1_000;
 pub const MAX_BODY_BYTES: usize = 512 << 10;
 /// The maximum size of an encoded command.
 pub(crate) const MAX_COMMAND_BYTES: usize = 2 << 20;
-/// The size above which an answer gets no further records, in bytes. One record more still fits in
+/// The size above which a response gets no further records, in bytes. One record more still fits in
 /// a message.
 pub(crate) const MAX_ANSWER_BYTES: u64 = 1 << 20;
 /// The number of former versions of each key that a table with the default limits keeps.

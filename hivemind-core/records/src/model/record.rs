@@ -22,8 +22,8 @@ pub struct Record {
     pub subject: Subject,
     /// The content. Empty if the record is a deletion.
     pub body: Bytes,
-    /// The credential or node that wrote it, at most 64 characters. Empty if the lifetime of the
-    /// former record ended.
+    /// The credential or node that wrote it, at most 64 characters. Empty if the TTL of the former
+    /// record ended.
     pub author: Arc<str>,
     /// When it was written, by the clock of the region's log, which never goes back. A reader of a
     /// queued event gets the earlier time at which its host has queued it.

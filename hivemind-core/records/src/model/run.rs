@@ -32,8 +32,8 @@ pub struct RunSummary {
     pub credential: Option<CredentialId>,
     /// When it was sent, by the clock of the region.
     pub time: Timestamp,
-    /// When targets that are still waiting expire, by the same clock. Like lifetimes, it moves
-    /// while the region has no leader.
+    /// When targets that are still waiting expire, by the same clock. Like TTLs, it moves while the
+    /// region has no leader.
     pub expires: Timestamp,
     /// The number of targets.
     pub targets: u32,

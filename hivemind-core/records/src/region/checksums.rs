@@ -1,4 +1,4 @@
-//! What a node and the tool decide about the checksums of a region.
+//! What a node and the CLI decide about the checksums of a region.
 
 use super::state::RegionState;
 use crate::model::{StreamName, Subject};
@@ -28,8 +28,8 @@ pub fn is_checking_files(region: &RegionState) -> bool {
         .is_some_and(|jobs| jobs.scrubber.is_requested || jobs.scrubber.is_running())
 }
 
-/// Accepts each block of the present files that has a right CRC-32. This is safe only if the caller
-/// has just compared them with their names.
+/// Accepts each block of the present files that has a correct CRC-32. This is safe only if the
+/// caller has just compared them with their names.
 pub fn assume_intact_files(region: &RegionState) {
     for part in region.data.streams.parts() {
         part.assume_intact();

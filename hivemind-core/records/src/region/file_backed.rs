@@ -34,7 +34,7 @@ pub trait FileBacked {
     #[doc(alias = "free_space")]
     fn set_room_of_others(&mut self, bytes: i64);
 
-    /// Why the last job has failed. It is repeated.
+    /// Why the last job has failed. It is retried.
     fn failure(&self) -> Option<&FileError>;
 
     /// Set if the data is that of a region, which can be [repaired](crate::repair).

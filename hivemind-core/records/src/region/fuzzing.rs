@@ -13,7 +13,7 @@ use crate::request::{Operation, wire};
 use crate::state::snapshot;
 use crate::storage::{Evidence, FileRepair, Files as _, Layout, MemoryFiles, Merge};
 
-/// The manifest and the files of a small table with a history and lifetimes.
+/// The manifest and the files of a small table with a history and TTLs.
 static SAMPLE: LazyLock<(Vec<u8>, MemoryFiles)> = LazyLock::new(|| {
     let files = MemoryFiles::default();
     let mut region = RegionState::new();

@@ -1,5 +1,5 @@
-//! What the simulator asks about a damaged copy. A failed read starts a repair, so it asks a clone
-//! that has a copy of the files.
+//! What the simulator asks about a damaged replica. A failed read starts a repair, so it asks a
+//! clone that has a copy of the files.
 
 use std::sync::Arc;
 
@@ -63,8 +63,7 @@ impl RegionState {
             .is_ok()
     }
 
-    /// Whether the end of each lifetime is intact. After a renewal, it does not follow from the
-    /// record.
+    /// Whether the end of each TTL is intact. After a renewal, it does not follow from the record.
     pub fn has_intact_lifetimes(&self) -> bool {
         self.data.streams.values().all(Stream::has_intact_lifetimes)
     }

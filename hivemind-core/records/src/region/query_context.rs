@@ -9,9 +9,9 @@ use hivemind_types::wire::access::PresentedSecret;
 
 use crate::request::access::{Access, AccessRules};
 
-/// A query that waits for a change is answered after this time at the latest.
+/// A query that waits for a change gets a response after this time at the latest.
 pub const QUERY_WAIT: Duration = Duration::from_secs(2);
-/// The maximum number of queries that wait at a replica. Further ones are not answered. Nodes hold
+/// The maximum number of queries that wait at a replica. Further ones get no response. Nodes hold
 /// theirs back long before.
 pub const MAX_WAITING: usize = 196_608;
 
@@ -19,19 +19,19 @@ pub const MAX_WAITING: usize = 196_608;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[doc(alias = "requester")]
 pub enum Asker {
-    /// A program on this node.
+    /// An application on this node.
     Driver(RequestId),
     /// The query came from another member.
     Node(ProposalId),
 }
 
-/// What the answer to a query depends on, besides the query.
+/// What the response to a query depends on, besides the query.
 pub struct Answering<'a, D> {
     /// The data of the replica.
     pub data: &'a D,
-    /// The rights of all members and credentials.
+    /// The permissions of all members and credentials.
     pub rules: &'a AccessRules,
-    /// The id of the node that answers.
+    /// The id of the node that responds.
     pub node: NodeId,
     /// The time of this node.
     pub now: Time,
@@ -54,5 +54,5 @@ impl<D> Answering<'_, D> {
     }
 }
 
-/// An answer. `None`: this node cannot answer now.
+/// A response. `None`: this node cannot respond now.
 pub type AskerAnswer = (Asker, Option<Bytes>);

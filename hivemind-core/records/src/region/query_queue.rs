@@ -1,4 +1,4 @@
-//! Queries that a replica answers, some of them only after its data has changed.
+//! The queries at a replica. Some get their response only after its data has changed.
 
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,8 +16,8 @@ use crate::request::queries::{AwaitTurn, LeaveWaitQueue};
 use crate::request::{Query, wire};
 use crate::state::data::RegionData;
 
-/// A call returns no further answers when they have this many bytes. [`QueryQueue::answer_expired`]
-/// continues.
+/// A call returns no further responses when they have this many bytes.
+/// [`QueryQueue::answer_expired`] continues.
 pub const ANSWER_BUDGET: usize = 4 << 20;
 /// The maximum size of an encoded query.
 const MAX_QUERY_BYTES: usize = 64 << 10;
@@ -38,13 +38,13 @@ struct WaitingQuery<D: ReplicatedData> {
     credential: Option<PresentedSecret>,
     query: D::Query,
     deadline: Time,
-    /// A change of one of these may allow an answer.
+    /// A change of one of these may allow a response.
     topics: Vec<D::Topic>,
 }
 
 impl<D: ReplicatedData> WaitingQuery<D> {
-    /// Answers the query with the rights that it has now. `None`: it must wait until the data
-    /// changes.
+    /// Responds to the query with the permissions that it has now. `None`: it must wait until the
+    /// data changes.
     fn try_answer(&mut self, from: &Answering<'_, D>) -> Option<AskerAnswer> {
         match from.access(self.requester, self.credential.as_ref()) {
             Some(access) => {
@@ -75,7 +75,7 @@ pub struct QueryQueue<D: ReplicatedData> {
     awaited: BTreeSet<u64>,
     /// The last revision of the data whose changes the queries have seen.
     seen: u64,
-    /// The queries that compete, so that a change answers only some of them.
+    /// The queries that compete, so that a change wakes only some of them.
     wait_queues: WaitQueues,
 }
 
@@ -95,7 +95,7 @@ impl<D: ReplicatedData> Default for QueryQueue<D> {
 }
 
 impl<D: ReplicatedData> QueryQueue<D> {
-    /// Answers an encoded query at once, or keeps it until the data changes.
+    /// Responds to an encoded query at once, or keeps it until the data changes.
     ///
     /// # Errors
     /// The data does not know the query.
@@ -180,7 +180,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         if let Asker::Node(id) = requester
             && let Some(number) = self.by_request.get(&id).copied()
         {
-            // A node that asks again got no answer yet.
+            // A node that asks again got no response yet.
             self.remove(number);
         }
         self.next += 1;
@@ -258,13 +258,13 @@ impl<D: ReplicatedData> QueryQueue<D> {
         std::mem::take(&mut self.awaited)
     }
 
-    /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or answers for other
+    /// Whether the last call has left queries because of [`ANSWER_BUDGET`], or responses for other
     /// waiters of a wait queue.
     pub fn has_due(&self) -> bool {
         !self.due.is_empty() || !self.wait_queues.answers.is_empty()
     }
 
-    /// Answers the queries for which these changes are enough.
+    /// Responds to the queries for which these changes are enough.
     pub fn answer_changed(
         &mut self,
         topics: Vec<D::Topic>,
@@ -301,7 +301,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         answers
     }
 
-    /// Answers the queries that the data can answer, after all of it was replaced.
+    /// Responds to the queries for which the data suffices, after all of it was replaced.
     pub fn answer_all(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
             self.wait_queues.advance_all(&from);
@@ -309,7 +309,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         self.answer(self.waiting.keys().copied().collect(), from)
     }
 
-    /// Answers the queries whose time is over.
+    /// Responds to the queries whose time is over.
     pub fn answer_expired(&mut self, from: &Answering<'_, D>) -> Vec<AskerAnswer> {
         if let Some(from) = in_region(from) {
             self.wait_queues.advance_due(std::iter::empty(), &from);

@@ -11,9 +11,9 @@ use crate::request::released::query::{RegionAnswer, RegionQuery};
 use crate::request::{released, wire};
 
 impl TableCopy {
-    /// Answers a query about the records of the table, with the rights that the sender has
-    /// according to `view`: those of the credential, or of the node. `None`: the copy cannot answer
-    /// this query. It lacks replaced records, so it answers queries for them only if
+    /// Responds to a query about the records of the table, with the permissions that the sender has
+    /// according to `view`: those of the credential, or of the node. `None`: the cache cannot
+    /// respond to this query. It lacks replaced records, so it responds to queries for them only if
     /// `is_last_resort` says that no voter does.
     pub fn answer(
         &self,
@@ -37,7 +37,7 @@ impl QueuedBatch {
     /// the events, and the leader again.
     ///
     /// # Errors
-    /// Why the region refuses the events from a caller with these rights.
+    /// Why the region refuses the events from a caller with these permissions.
     pub fn check(&self, access: &Access<'_>) -> Result<(), RegionError> {
         self.check_sendable(access).map_err(RegionError::closest_to)
     }

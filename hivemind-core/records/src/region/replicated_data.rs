@@ -22,18 +22,18 @@ pub trait ReplicatedData: Clone + Send + 'static {
     const KIND: &'static str = "the Raft group";
     /// The size after which a result is cut. The state of the group contains the recent results.
     const MAX_RESULT_BYTES: usize = 4 << 10;
-    /// Whether queries and snapshots run the code of a program, which may be slow. The group then
-    /// runs them beside Raft, each on a clone. No query of such data waits for a change, and no
-    /// command of it fails with a [`ReadError`]. It must not ask the leader for commands, such as
-    /// [`ReplicatedData::due_command`].
+    /// Whether queries and snapshots run the code of an application, which may be slow. The group
+    /// then runs them beside Raft, each on a clone. No query of such data waits for a change, and
+    /// no command of it fails with a [`ReadError`]. It must not ask the leader for commands, such
+    /// as [`ReplicatedData::due_command`].
     const RUNS_PROGRAM: bool = false;
-    /// The highest version that such a program supports. The version of the log rises when all
+    /// The highest version that such an application supports. The version of the log rises when all
     /// voters and learners support a later one.
     const VERSION: u32 = 1;
 
     /// A query about the data.
     type Query: DeserializeOwned + Send;
-    /// A part of the data that can change alone. A query that waits is answered again only if one
+    /// A part of the data that can change alone. A query that waits is evaluated again only if one
     /// of its topics has changed.
     type Topic: Ord + Clone + Send;
     /// How far a snapshot of the data is encoded.
@@ -44,8 +44,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// randomness or settings. A result is cut after [`Self::MAX_RESULT_BYTES`].
     fn apply(&mut self, command: &[u8], time: Timestamp) -> Vec<u8>;
 
-    /// Replaces [`ReplicatedData::apply`] if the data [runs a program](Self::RUNS_PROGRAM). Returns
-    /// the result, and a hash of it that the voters compare.
+    /// Replaces [`ReplicatedData::apply`] if the data [runs an application](Self::RUNS_PROGRAM).
+    /// Returns the result, and a hash of it that the voters compare.
     fn apply_with(&mut self, command: &[u8], context: CommandContext) -> (Vec<u8>, u64) {
         let result = self.apply(command, context.time());
         let hash = EffectHash::new(0).bytes(&result).finish();
@@ -55,15 +55,15 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// The version of the log has risen by one. See [`Self::VERSION`].
     fn begin_version(&mut self, _version: u32) {}
 
-    /// Adds data to a result just before it is sent, also for a repeated proposal. Unlike the
-    /// result of [`ReplicatedData::apply`], this can be large, because no voter remembers it. The
-    /// data may have changed since the command. `None`: there is nothing to add.
+    /// Adds data to a result just before it is sent, also for a retried proposal. Unlike the result
+    /// of [`ReplicatedData::apply`], this can be large, because no voter remembers it. The data may
+    /// have changed since the command. `None`: there is nothing to add.
     fn complete_result(&self, _result: &[u8]) -> Option<Vec<u8>> {
         None
     }
 
-    /// Answers a query with these rights. `None`: it must wait until the data changes. If
-    /// `may_wait` is false, there must be an answer. The query may remember what it has already
+    /// Responds to a query with these permissions. `None`: it must wait until the data changes. If
+    /// `may_wait` is false, there must be a response. The query may remember what it has already
     /// seen.
     fn answer(
         &self,
@@ -72,7 +72,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
         access: &Access<'_>,
     ) -> Option<Vec<u8>>;
 
-    /// Answers a query that is not a [`ReplicatedData::Query`], for data whose type of queries
+    /// Responds to a query that is not a [`ReplicatedData::Query`], for data whose type of queries
     /// cannot get new variants. It never waits. `None`: the query is invalid.
     fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
         None
@@ -82,7 +82,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// others unwind if a file fails.
     ///
     /// # Errors
-    /// [`ReadError`]. The data is not valid any more. The node goes back to a clone, and applies
+    /// [`ReadError`]. The data is not valid any more. The node rolls back to a clone, and applies
     /// the command again after the repair.
     fn try_apply(&mut self, command: &[u8], time: Timestamp) -> Result<Vec<u8>, ReadError> {
         Ok(self.apply(command, time))
@@ -164,7 +164,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Vec::new()
     }
 
-    /// Whether the leader may append a command with these rights to the log. The data may have
+    /// Whether the leader may append a command with these permissions to the log. The data may have
     /// `max_bytes`.
     ///
     /// # Errors
@@ -257,7 +257,7 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// Like [`ReplicatedData::begin_generation`], when the data continues in a new Raft group.
-    /// Other copies may have used all numbers up to `revision`.
+    /// Other replicas may have used all numbers up to `revision`.
     fn continue_above(&mut self, _revision: u64) {
         self.begin_generation(1);
     }
@@ -284,8 +284,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
     fn decode(bytes: &[u8]) -> Result<Self, SnapshotError>;
 
     /// Slow work that a clone or [`ReplicatedData::decode`] has put off, and that the next command
-    /// would have to do. If the data [runs a program](Self::RUNS_PROGRAM), the group does it beside
-    /// Raft. An error stops the replica, and is a text for operators.
+    /// would have to do. If the data [runs an application](Self::RUNS_PROGRAM), the group does it
+    /// beside Raft. An error stops the replica, and is a text for operators.
     fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
         None
     }

@@ -167,10 +167,11 @@ impl RegionState {
         losses::entries_for_salvage(&self.data.streams, stream, wanted)
     }
 
-    /// Answers another voter of the region. No rights apply.
+    /// Responds to another voter of the region. No permissions apply.
     ///
     /// # Errors
-    /// [`ReadError`]: this copy is damaged too. A request for records gets those that can be read instead.
+    /// [`ReadError`]: this replica is damaged too. A request for records gets those that can be
+    /// read instead.
     pub fn answer_voter(&mut self, question: &Question) -> Result<Answer, ReadError> {
         repair_requests::answer_voter(&self.data.streams, self.jobs.as_deref_mut(), question)
     }
@@ -218,7 +219,7 @@ pub fn flush_backlog(region: &RegionState) -> u64 {
 }
 
 /// A wrapping sum that each command changes alike on all voters. `None` before the rules of
-/// `records-3`, because correct copies could differ until then.
+/// `records-3`, because correct replicas could differ until then.
 pub fn effects_of(region: &RegionState) -> Option<u64> {
     let streams = &region.data.streams;
     (streams.rules() >= Rules::Records3).then(|| {

@@ -1,4 +1,4 @@
-//! Prepares the copy of a stopped node for a backup. No other voter can repair it.
+//! Prepares the replica of a stopped node for a backup. No other voter can repair it.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ pub fn scrub_and_repair(region: &mut RegionState, files: &Arc<dyn Files>) {
     region.mend_alone();
 }
 
-/// Lets all records that the copy misses count as lost.
+/// Lets all records that the replica misses count as lost.
 pub fn mark_missing_as_lost(region: &mut RegionState) {
     if region.data.streams.values().any(|stream| {
         !stream

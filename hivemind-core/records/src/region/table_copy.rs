@@ -1,4 +1,4 @@
-//! A copy of one table, on a node that is not a voter of the region.
+//! A cache of one table, on a node that is not a voter of the region.
 
 use std::sync::Arc;
 
@@ -21,8 +21,8 @@ use crate::state::revisions::GENERATION_STEP;
 use crate::stream::Stream;
 use crate::stream::stored::StoredRecord;
 
-/// The newest record of each key of a table, except for protected keys. It answers queries like the
-/// region itself.
+/// The newest record of each key of a table, except for protected keys. It responds to queries like
+/// the region itself.
 #[derive(Clone, Debug)]
 pub struct TableCopy {
     /// A region that has only this table.
@@ -31,7 +31,7 @@ pub struct TableCopy {
 }
 
 impl TableCopy {
-    /// An empty copy.
+    /// An empty cache.
     pub fn new(table: StreamName) -> Self {
         // Replaced records are removed at once.
         let config = StreamConfig {
@@ -46,7 +46,7 @@ impl TableCopy {
         TableCopy { region, table }
     }
 
-    /// Adds a record that a reader of the table got. Returns whether the copy has changed: it
+    /// Adds a record that a reader of the table got. Returns whether the cache has changed: it
     /// ignores a record that it has, and one that is older than the newest of its key. So the
     /// changes since the start of a list can follow the list.
     pub fn add(&mut self, record: &Arc<Record>) -> bool {
@@ -81,7 +81,7 @@ impl TableCopy {
         is_new
     }
 
-    /// The copy includes all changes up to this revision. The first call follows a list of all
+    /// The cache includes all changes up to this revision. The first call follows a list of all
     /// keys, which has no earlier changes.
     pub fn set_revision(&mut self, revision: Revision) {
         // Only voters know which changes a recovery has undone.
@@ -94,7 +94,7 @@ impl TableCopy {
         self.region.streams.revisions.last = revision;
     }
 
-    /// The copy includes all changes up to this revision.
+    /// The cache includes all changes up to this revision.
     pub fn revision(&self) -> Revision {
         self.region.streams.revision()
     }
@@ -135,7 +135,7 @@ impl TableCopy {
         })
     }
 
-    /// The keys that were written or deleted since an earlier state of the copy. Fast if the two
+    /// The keys that were written or deleted since an earlier state of the cache. Fast if the two
     /// share most of their memory.
     pub fn changed_since(&self, earlier: &TableCopy) -> Vec<Subject> {
         let newest = |copy: &TableCopy| {

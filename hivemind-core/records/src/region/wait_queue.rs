@@ -3,12 +3,12 @@
 //! If a released lock woke all its waiters, each would propose a write, and all but one would fail.
 //! The queue avoids this thundering herd. A *permit* is a free lock or a deliverable record. Each
 //! permit *calls* (wakes) one waiter, in the order of their tickets. Waiters use long polls, which
-//! end with an *idle answer* if their turn has not come.
+//! end with an *idle response* if their turn has not come.
 //!
 //! | a waiter | can be called | until |
 //! |---|---|---|
-//! | has an open query | yes | its idle answer |
-//! | has got an idle answer | yes; it learns that with its next query | it asks again, or is forgotten |
+//! | has an open query | yes | its idle response |
+//! | has got an idle response | yes; it learns that with its next query | it asks again, or is forgotten |
 //! | was called, or has left | no | the same |
 //!
 //! A call ends when its permit is gone, whichever waiter has taken it. If the permit is still
@@ -25,16 +25,16 @@ use crate::request::wait_queue::{Ticket, Turn};
 
 /// The time in which a waiter that was called should take its permit.
 pub const CALL_TIME: Duration = Duration::from_millis(250);
-/// A waiter keeps its slot for this time after an answer.
+/// A waiter keeps its slot for this time after a response.
 const RETURN_TIME: Duration = Duration::from_secs(2);
 
 struct Slot<Q> {
     ticket: Ticket,
-    /// There are several if the waiter repeats a request at another node.
+    /// There are several if the waiter retries a request at another node.
     queries: Vec<Q>,
     /// The time that its next call gives it.
     call_time: Duration,
-    /// When the queries get their idle answer. Without any: when the waiter is forgotten.
+    /// When the queries get their idle response. Without any: when the waiter is forgotten.
     ends_at: Time,
 }
 
@@ -160,8 +160,8 @@ impl<Q> WaitQueue<Q> {
         self.callable.len() + self.calls.len()
     }
 
-    /// Calls waiters for the permits that exist now, and ends the waits whose time is over.
-    /// Returns all new answers.
+    /// Calls waiters for the permits that exist now, and ends the waits whose time is over. Returns
+    /// all new responses.
     pub(crate) fn advance(&mut self, permits: &[Revision], now: Time) -> Vec<(Q, Turn)> {
         let mut earlier = std::mem::take(&mut self.calls);
         for permit in permits {
@@ -188,7 +188,7 @@ impl<Q> WaitQueue<Q> {
 
     fn call_next(&mut self, call: &mut Call, now: Time) {
         // That is 1, 1, 1, 2, 4 and so on. A few slow waiters do not disturb the order, and a
-        // paused program with many costs little time.
+        // paused client with many costs little time.
         let count = call.missed.saturating_sub(1).max(1);
         call.ends_at = now;
         while call.waiters.len() < count
@@ -226,7 +226,7 @@ impl<Q> WaitQueue<Q> {
         )
     }
 
-    /// Ends the wait queue. Returns the queries that still need an answer.
+    /// Ends the wait queue. Returns the queries that still need a response.
     pub(crate) fn into_queries(self) -> impl Iterator<Item = Q> {
         let answered = self.answers.into_iter().map(|(query, _)| query);
         answered.chain(self.slots.into_values().flat_map(|slot| slot.queries))

@@ -23,7 +23,7 @@ pub(super) struct Origin {
 }
 
 impl Origin {
-    /// Its answer if it lacks the right to join this wait queue now.
+    /// Its response if it lacks permission to join this wait queue now.
     fn denial(&self, wanted: &Wanted, from: &Answering<'_, RegionData>) -> Option<AskerAnswer> {
         match from.access(self.requester, self.credential.as_ref()) {
             Some(access) => permits::check_rights(from.data, wanted, &access)
@@ -161,8 +161,8 @@ impl WaitQueues {
         queue
     }
 
-    /// Gives the answers of a wait queue that was taken, each with the rights of this moment. Keeps
-    /// the wait queue if it still has waiters.
+    /// Gives the responses of a wait queue that was taken, each with the permissions of this
+    /// moment. Keeps the wait queue if it still has waiters.
     fn advance(
         &mut self,
         wanted: Wanted,

@@ -89,7 +89,7 @@ impl Plan {
 pub enum CatchUpStep {
     /// Jobs are running. The owner polls again at the next tick.
     Wait,
-    /// The state of the snapshot must answer this.
+    /// The state of the snapshot must respond to this.
     Ask(Question),
     /// The state of the snapshot, in the files of this node.
     Done(Box<RegionState>),
@@ -103,7 +103,7 @@ pub enum Proof {
     /// It compares digests, and fetches the ranges that differ. The leader needs a
     /// [`SnapshotSource`](crate::internal::SnapshotSource).
     Digests,
-    /// It fetches them all, and compares each. Released versions can answer that.
+    /// It fetches them all, and compares each. Released versions support that.
     Records,
     /// The own state is the unchanged result of a catch-up with the same leader.
     Earlier,
@@ -140,7 +140,7 @@ enum Stage {
         after: Revision,
     },
     NewRecords,
-    /// Fetches the lifetimes of the records after a revision.
+    /// Fetches the TTLs of the records after a revision.
     Lifetimes {
         after: Revision,
     },
@@ -317,7 +317,7 @@ impl CatchUp {
         }
     }
 
-    /// Call this at each tick unless a request is open, and after each answer.
+    /// Call this at each tick unless a request is open, and after each response.
     pub fn poll(&mut self, now: Time) -> CatchUpStep {
         if self.is_broken {
             return CatchUpStep::Mismatch;
@@ -654,7 +654,7 @@ impl CatchUp {
         Ok(())
     }
 
-    /// Takes the answer to the last request.
+    /// Takes the response to the last request.
     pub fn take(&mut self, answer: Answer) {
         let Some((name, stage)) = self.tasks.last().cloned() else {
             return self.digests.take(answer);
@@ -693,8 +693,8 @@ impl CatchUp {
                 })
             }
             (Answered::Records(page), Stage::NewRecords) => {
-                // A copy that differs may break any invariant, and must still get the files of the
-                // leader.
+                // A replica that differs may break any invariant, and must still get the files of
+                // the leader.
                 let Ok(taken) = catch_panic(|| stream.take_new_records(page)) else {
                     self.is_broken = true;
                     return;
@@ -710,7 +710,7 @@ impl CatchUp {
             (Answered::Records(page), Stage::Correct) => self
                 .correct(&name, &mut stream, page)
                 .map(|()| Stage::Correct),
-            // The answer does not fit the request, which the next poll repeats.
+            // The response does not fit the request, which the next poll retries.
             _ => return,
         };
         // After an error, the page is asked for again when the damaged file is repaired.

@@ -7,7 +7,7 @@ use crate::region::state::RegionState;
 use crate::state::digest::ContentDigest;
 use crate::storage::ReadError;
 
-/// The leader's side: answers the requests of a catch-up about one snapshot.
+/// The leader's side: responds to the requests of a catch-up about one snapshot.
 pub struct SnapshotSource {
     region: RegionState,
     digester: Digester,

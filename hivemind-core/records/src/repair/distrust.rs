@@ -1,4 +1,4 @@
-//! Keeps a copy from using the records in which it differs from other voters.
+//! Keeps a replica from using the records in which it differs from other voters.
 
 use crate::model::{Revision, RevisionSetExt as _};
 use crate::region::state::RegionState;

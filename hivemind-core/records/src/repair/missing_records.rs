@@ -12,7 +12,7 @@
 //!
 //! This is safe for three reasons:
 //!
-//! - A revision names the same record on all voters, and an answer only fills places that are
+//! - A revision names the same record on all voters, and a response only fills places that are
 //!   missing.
 //! - A voter that is behind may still have removed records. The indexes of this node must confirm
 //!   its records.
@@ -45,7 +45,7 @@ const LOST_AFTER: Duration = Duration::from_secs(2);
 const LOST_DESPITE_SILENCE_AFTER: Duration = Duration::from_secs(10);
 /// The same, if a disk has only reported errors.
 const LOST_DESPITE_ERRORS_AFTER: Duration = Duration::from_secs(30);
-/// After this time, a record with an outdated end of its lifetime is better than none.
+/// After this time, a record with an outdated end of its TTL is better than none.
 const OUTDATED_END_AFTER: Duration = Duration::from_secs(15);
 
 /// The maximum size of the command that marks records as lost: about 100,000 ranges. Voters could
@@ -97,7 +97,7 @@ struct Absence {
 /// The repair of one replica. It has no state that must survive a restart.
 #[derive(Default)]
 pub struct Repair {
-    /// `None` while the copy is whole.
+    /// `None` while the replica is whole.
     known: Option<KnownDamage>,
     round: Option<Round>,
     round_ended_at: Option<Time>,
@@ -105,7 +105,7 @@ pub struct Repair {
     nowhere: Option<MissingRevisions>,
     /// Whether the last round has brought no record.
     is_exhausted: bool,
-    /// The voters that have answered their last request.
+    /// The voters that have responded to their last request.
     conditions: BTreeMap<NodeId, VoterCondition>,
     /// All other voters, as of the last poll.
     silent: BTreeSet<NodeId>,
@@ -115,8 +115,8 @@ pub struct Repair {
 }
 
 impl Repair {
-    /// The next request, and its receiver. Call this at each tick, and after each answer. `voters`
-    /// are the other voters and learners.
+    /// The next request, and its receiver. Call this at each tick, and after each response.
+    /// `voters` are the other voters and learners.
     pub fn poll(
         &mut self,
         region: &mut RegionState,
@@ -162,8 +162,8 @@ impl Repair {
         question
     }
 
-    /// Asserts what holds after each poll of a damaged replica, whatever the other voters have
-    /// answered.
+    /// Asserts what holds after each poll of a damaged replica, whatever the responses of the other
+    /// voters were.
     fn debug_assert_invariants(&self, voters: &BTreeSet<NodeId>, situation: Situation) {
         debug_assert!(
             voters
@@ -269,7 +269,7 @@ impl Repair {
         self.nowhere = (has_asked_for_all && are_answers_final).then_some(missing);
     }
 
-    /// Takes the answer to the last request. Its sender had applied the log up to `position`.
+    /// Takes the response to the last request. Its sender had applied the log up to `position`.
     pub fn take(&mut self, region: &mut RegionState, answer: Answer, position: u64, now: Time) {
         let trust = self.trust_in(position, now);
         let Some(round) = &mut self.round else { return };
@@ -340,12 +340,12 @@ impl Repair {
         }
     }
 
-    /// The size of the records that have arrived since the copy was whole, in bytes.
+    /// The size of the records that have arrived since the replica was whole, in bytes.
     pub fn fetched_bytes(&self) -> u64 {
         self.fetched_bytes
     }
 
-    /// The voters that do not answer, after a round has brought nothing.
+    /// The voters that do not respond, after a round has brought nothing.
     pub fn silent(&self) -> impl Iterator<Item = NodeId> {
         self.is_exhausted
             .then_some(&self.silent)

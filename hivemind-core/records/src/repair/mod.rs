@@ -1,4 +1,4 @@
-//! Makes the copy of a region whole again, with the help of other voters.
+//! Makes the replica of a region whole again, with the help of other voters.
 //!
 //! The files of two voters differ, but a record is the same everywhere, and the indexes follow from
 //! the records. So voters ask each other for records by their revisions:

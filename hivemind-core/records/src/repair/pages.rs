@@ -34,8 +34,8 @@ pub(super) enum Trust {
     /// The sender is behind, and may have records that this replica has removed. The indexes must
     /// confirm each.
     Indexed,
-    /// Like `Indexed`, without the records whose lifetime may have changed since the position of
-    /// the sender.
+    /// Like `Indexed`, without the records whose TTL may have changed since the position of the
+    /// sender.
     IndexedAndFinal,
 }
 
@@ -62,8 +62,8 @@ pub(super) fn take_page(stream: &mut Stream, page: RecordPage, trust: Trust) -> 
         if is_kept != Ok(false) {
             offered.insert(record.revision..=record.revision);
         }
-        // A record gets the last end of its lifetime when it is replaced, which the sender may not
-        // have seen.
+        // A record gets the last end of its TTL when it is replaced, which the sender may not have
+        // seen.
         let may_be_outdated = trust != Trust::All
             && record.expires.is_some()
             && stream.newest_revision(&record.subject) != Ok(Some(record.revision));

@@ -50,13 +50,13 @@ impl MissingRevisions {
 
 /// What a round wants from one voter.
 pub(super) enum RepairRequest {
-    /// Its position in the log, and whether its copy is whole.
+    /// Its position in the log, and whether its replica is whole.
     Condition,
     /// One page of the missing records, from a revision on.
     Records { stream: StreamName, from: Revision },
 }
 
-/// A request that waits for its answer.
+/// A request that waits for its response.
 pub(super) struct OpenRequest {
     pub(super) voter: NodeId,
     pub(super) request: RepairRequest,
@@ -73,9 +73,9 @@ impl OpenRequest {
     }
 }
 
-/// The requests of one pass. At most one is open, so an answer needs no id.
+/// The requests of one pass. At most one is open, so a response needs no id.
 pub(super) struct Round {
-    /// What was missing at its start. Later damage waits for the next round, because answers are
+    /// What was missing at its start. Later damage waits for the next round, because responses are
     /// judged by the position at that start.
     pub(super) missing: MissingRevisions,
     /// The requests that are not sent yet, with their receivers.

@@ -1,19 +1,19 @@
 //! What the sender of a request may do with the data of a group.
 //!
 //! The leader checks each command before it appends it to the log, and a voter checks each query
-//! before it answers. Both use their current cluster state. When a command is applied, rights play
-//! no role, so all copies of the data stay the same.
+//! before it responds. Both use their current cluster state. When a command is applied, permissions
+//! play no role, so all replicas of the data stay the same.
 //!
-//! A request without a credential has the rights of the member that sent it. A program with a
+//! A request without a credential has the permissions of the member that sent it. A client with a
 //! credential can use any member: the member passes the secret on, and the request has only the
-//! rights of the credential.
+//! permissions of the credential.
 //!
 //! After an ordinary rotation and its overlap, the former secret has one use left: it delivers
 //! queued events. Their host must still present the secret itself. Every member knows the id and
 //! the hash of a credential, so these prove nothing.
 //!
-//! While the grants of the cluster are off, every member and every known credential has all rights
-//! on all streams. The one exception is the table of the automatic certificates.
+//! While the grants of the cluster are off, every member and every known credential has all
+//! permissions on all streams. The one exception is the table of the automatic certificates.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -48,7 +48,7 @@ enum Holder<'a> {
     Internal,
 }
 
-/// The rights of a request to the data of one group.
+/// The permissions of a request to the data of one group.
 #[derive(Clone, Copy)]
 pub struct Access<'a> {
     holder: Holder<'a>,
@@ -105,7 +105,7 @@ fn ways_to(grant: &Grant) -> &'static str {
 }
 
 impl Access<'_> {
-    /// All rights, for requests of the node itself.
+    /// All permissions, for requests of the node itself.
     pub const FULL: Access<'static> = Access {
         holder: Holder::Internal,
         rotated: None,
@@ -120,7 +120,7 @@ impl Access<'_> {
         self.region
     }
 
-    /// The host whose rights the request has. `None` if it has a credential.
+    /// The host whose permissions the request has. `None` if it has a credential.
     pub(crate) fn host(&self) -> Option<&NodeName> {
         if let Holder::Member(member) = self.holder {
             Some(&member.name)
@@ -138,7 +138,7 @@ impl Access<'_> {
         }
     }
 
-    /// The rights of another credential. `None` if it is revoked.
+    /// The permissions of another credential. `None` if it is revoked.
     pub(crate) fn of_credential(&self, id: CredentialId) -> Option<Self> {
         let (rules, _) = self.origin?;
         let known = rules.credentials.get(id).filter(|known| known.is_active)?;
@@ -148,7 +148,7 @@ impl Access<'_> {
         })
     }
 
-    /// The rights for events from the queue of a host.
+    /// The permissions for events from the queue of a host.
     pub(crate) fn for_queue(&self) -> Self {
         self.rotated
             .and_then(|id| self.of_credential(id))
@@ -171,7 +171,7 @@ impl Access<'_> {
         }
     }
 
-    /// Checks that the request has a right on a stream of the region.
+    /// Checks that the request has a permission on a stream of the region.
     ///
     /// # Errors
     /// [`AccessError`] says what is missing.
@@ -180,7 +180,7 @@ impl Access<'_> {
             return self.check_acme_table(right);
         }
         let is_granted = |grants: &Grants| match stream {
-            // A program needs sessions for the keys that it may use.
+            // A client needs sessions for the keys that it may use.
             SESSIONS_TABLE => grants.in_region(right, self.region).next().is_some(),
             _ => grants.allow(right, self.region, stream),
         };
@@ -203,7 +203,7 @@ impl Access<'_> {
         }
     }
 
-    /// Only proxies and voters get private keys, whatever the grants. The right `admin` reads
+    /// Only proxies and voters get private keys, whatever the grants. The `admin` permission reads
     /// nothing, and a salvage needs it.
     fn check_acme_table(&self, right: Right) -> Result<(), AccessError> {
         let is_voter = |member: &MemberInfo| {
@@ -235,12 +235,12 @@ impl Access<'_> {
     }
 
     /// Whether the protected paths of a table are open to the request. A host never passes: all its
-    /// programs would.
+    /// clients would.
     pub(crate) fn passes_protection(&self, table: &str) -> bool {
         (self.are_grants_off || self.host().is_none()) && self.check(Right::Admin, table).is_ok()
     }
 
-    /// The error for a request that lacks a right on a stream, or on a path in it.
+    /// The error for a request that lacks a permission on a stream, or on a path in it.
     pub(crate) fn refusal(&self, right: Right, stream: &str, path: Option<&str>) -> AccessError {
         let on_path = path.and_then(|path| {
             format!("{right} {}/{stream}/{path}", self.region)
@@ -293,7 +293,7 @@ impl Access<'_> {
 
 impl Access<'_> {
     /// Whether the request may change a stream in this name. That is the label of its credential,
-    /// or the name of the host, alone or at the end: `user 0 on web1`. With the right
+    /// or the name of the host, alone or at the end: `user 0 on web1`. With the permission
     /// [`Right::Admin`], every name is possible.
     pub fn may_act_as(&self, name: &str, stream: &str) -> bool {
         self.check(Right::Admin, stream).is_ok()
@@ -318,7 +318,7 @@ impl fmt::Debug for Access<'_> {
 }
 
 impl<'a> Access<'a> {
-    /// The same rights, with keys that verify signatures.
+    /// The same permissions, with keys that verify signatures.
     pub fn with_keys(self, keys: &'a dyn Keys) -> Self {
         Access {
             keys: Some(keys),
@@ -359,7 +359,7 @@ impl<'a> Access<'a> {
             .is_none_or(|(rules, _)| rules.has_feature(feature))
     }
 
-    /// Whether this host has sent the request, with any rights.
+    /// Whether this host has sent the request, with any permissions.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
         self.origin.is_none_or(|(rules, node)| {
             rules
@@ -380,7 +380,7 @@ impl<'a> Access<'a> {
             .is_some_and(|state| reads_in_chunks(node, self.region, state))
     }
 
-    /// Whether the request has the rights of the host of a tie.
+    /// Whether the request has the permissions of the host of a tie.
     pub(crate) fn is_host_of(&self, tie: MemberTie) -> bool {
         let host = self
             .origin
@@ -462,14 +462,14 @@ fn position_of(cluster_state: &ClusterState) -> (u64, u64) {
     )
 }
 
-/// The part of the cluster state that determines the rights of requests.
+/// The part of the cluster state that determines the permissions of requests.
 #[derive(Clone, Debug, Default)]
 pub struct AccessRules {
     /// The name of the region that has the data.
     region: Arc<str>,
     members: OrdMap<NodeId, Arc<MemberInfo>>,
     credentials: CredentialTable,
-    /// The time for the lifetimes of credentials.
+    /// The time for the TTLs of credentials.
     now: Timestamp,
     are_grants_off: bool,
     /// The enabled features, on which the possible requests depend.
@@ -567,7 +567,8 @@ impl AccessRules {
         }
     }
 
-    /// The rights of a request that `node` sent. `None`: this node does not know the member yet.
+    /// The permissions of a request that `node` sent. `None`: this node does not know the member
+    /// yet.
     pub fn access(&self, node: NodeId, secret: Option<&PresentedSecret>) -> Option<Access<'_>> {
         let unknown = Access {
             holder: Holder::UnknownCredential,

@@ -1,4 +1,4 @@
-//! The queries for the last changes of all tables, and for the keys of a folder.
+//! The queries for the last changes of all tables, and for the keys of a directory.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub struct ChangeQuery {
     pub limit: u32,
 }
 
-/// The answer to a [`ChangeQuery`].
+/// The response to a [`ChangeQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Changes {
     /// The records, the newest first. Only those about runs have a body.
@@ -38,10 +38,10 @@ pub struct Changes {
     pub through: Revision,
 }
 
-/// A page of what is directly in a folder of a table.
+/// A page of what is directly in a directory of a table.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Folder {
-    /// Keys, and folders with their final slash. Sorted.
+    /// Keys, and directories with their final slash. Sorted.
     pub names: Vec<String>,
     /// The name after which the next page starts.
     pub next: Option<String>,

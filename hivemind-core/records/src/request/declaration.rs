@@ -4,12 +4,12 @@ use hivemind_types::wire::grants::Right;
 
 use crate::model::StreamName;
 
-/// The right that the sender of a request needs.
+/// The permission that the sender of a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NeededRight<'a> {
-    /// This right on a stream, or on the keys that the request names.
+    /// This permission on a stream, or on the keys that the request names.
     On(&'a StreamName, Right),
-    /// The code that admits or answers the request decides.
+    /// The code that admits or responds to the request decides.
     OwnRules,
     /// Only the leader proposes it.
     Leader,

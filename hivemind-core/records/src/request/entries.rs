@@ -22,7 +22,7 @@ pub struct EntryQuery {
     pub at: Option<Revision>,
 }
 
-/// The answer to an [`EntryQuery`].
+/// The response to an [`EntryQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entries {
     /// The keys that the sender may read, sorted.

@@ -54,7 +54,7 @@ pub enum Refusal {
     /// Only tables can do this.
     #[error("only a table has {what}, and this stream is a log")]
     NotATable {
-        /// Lifetimes, or deletions.
+        /// TTLs, or deletions.
         what: String,
     },
     /// A limit is reached.
@@ -83,7 +83,7 @@ pub enum Refusal {
         /// The limit.
         limit: u64,
     },
-    /// A deletion has a body or a lifetime.
+    /// A deletion has a body or a TTL.
     #[error("a deletion has neither a body nor a lifetime")]
     InvalidDeletion,
     /// The batch has no records.
@@ -173,10 +173,10 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    /// The answer for the caller.
+    /// The response for the caller.
     ///
     /// # Errors
-    /// Only this node cannot read the data, so it has no answer.
+    /// Only this node cannot read the data, so it has no response.
     pub(crate) fn refusal(self) -> Result<Refusal, ReadError> {
         match self {
             Fault::Refused(error) => Ok(error),

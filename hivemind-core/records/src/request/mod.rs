@@ -1,7 +1,7 @@
 //! What a client can ask of a region.
 //!
-//! [`operations`] and [`queries`] declare each request once. A region answers with a [`Reply`] or a
-//! [`Refusal`]. Only [`wire`] knows their bytes, and only [`released`] their released types.
+//! [`operations`] and [`queries`] declare each request once. A region responds with a [`Reply`] or
+//! a [`Refusal`]. Only [`wire`] knows their bytes, and only [`released`] their released types.
 
 pub mod access;
 pub(crate) mod browse;

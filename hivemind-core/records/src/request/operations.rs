@@ -35,15 +35,14 @@ use crate::model::{
 /// What happens if an operation is sent again, for a request with an `Idempotency-Key`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OperationRetry {
-    /// The region keeps a receipt, and a repetition gets the first reply.
+    /// The region keeps an idempotency record, and a retry gets the first reply.
     AtMostOnce,
-    /// The same. The node also repeats it for a moment after a refusal about lost records, because
+    /// The same. The node also retries it for a moment after a refusal about lost records, because
     /// the leader asks all voters again after each change of these.
     WhileLossesChange,
-    /// A repetition has its effect again, because the sender counts a lifetime from its last
-    /// request.
+    /// A retry has its effect again, because the sender counts a TTL from its last request.
     Again,
-    /// A repetition changes nothing, so it needs no receipt.
+    /// A retry changes nothing, so it needs no idempotency record.
     Idempotent,
 }
 
@@ -75,8 +74,8 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Admin), retry: AtMostOnce
     }
 
-    /// Writes records: all of them or none. If the region knows the id `batch`, it only repeats its
-    /// reply.
+    /// Writes records: all of them or none. If the region knows the id `batch`, it only returns its
+    /// first reply.
     Write { stream: StreamName, records: SmallVec<[NewRecord; 1]>, author: SmolStr, batch: Option<u128> } -> Written {
         wire: released,
         features: if records.iter().any(|record| closes_table(record.subject.as_str())) { CLOSED_TABLES } else { NONE },
@@ -84,7 +83,7 @@ requests! {
         retry: AtMostOnce,
     }
 
-    /// Gives a key a new lifetime, if it still has this revision.
+    /// Gives a key a new TTL, if it still has this revision.
     Renew { stream: StreamName, subject: Subject, revision: Revision, lifetime_ms: u64 } -> () {
         wire: released, features: NONE, right: On(stream, Right::Write), retry: Again
     }
@@ -120,14 +119,14 @@ requests! {
         retry: if matches!(command, SessionCommand::Renew(_)) { Again } else { AtMostOnce },
     }
 
-    /// Applies another operation, unless this step has a receipt. It saves `answer` unless that
-    /// operation is refused.
+    /// Applies another operation, unless this step has an idempotency record. It saves `answer`
+    /// unless that operation is refused.
     Once { step: RequestStep, answer: Option<Bytes>, operation: Box<Operation> } -> Reply {
         wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Idempotent
     }
 
-    /// Saves the answer to an HTTP request. The reply counts 0 if it has one already. A purge
-    /// erases an answer that `has_values`.
+    /// Saves the response to an HTTP request. The reply counts 0 if it has one already. A purge
+    /// erases a response that `has_values`.
     SaveAnswer { request: RequestKey, answer: Bytes, has_values: bool } -> Written {
         wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Idempotent
     }
@@ -226,7 +225,7 @@ requests! {
     }
 
     /// Notes that the queue of a host has stored the secret of a credential. That gives the host no
-    /// right.
+    /// permission.
     ReportQueueCredential { host: NodeName, credential: CredentialId } -> () {
         wire: 20, features: QUEUE_CREDENTIALS, right: OwnRules, retry: Idempotent
     }
@@ -236,7 +235,7 @@ requests! {
         wire: released, features: VERSIONS, right: Leader, retry: Idempotent
     }
 
-    /// Excludes the time since the last operation from all lifetimes and timeouts.
+    /// Excludes the time since the last operation from all TTLs and timeouts.
     BeginTerm {} -> () {
         wire: released, features: NONE, right: Leader, retry: AtMostOnce
     }
@@ -252,8 +251,7 @@ requests! {
         wire: 9, features: CLOCK_JUMPS, right: OwnRules, retry: AtMostOnce
     }
 
-    /// Removes what has reached its age or lifetime, and delivers again what was not settled in
-    /// time.
+    /// Removes what has reached its age or TTL, and delivers again what was not settled in time.
     Expire {} -> () {
         wire: released, features: NONE, right: Leader, retry: AtMostOnce
     }
@@ -285,7 +283,7 @@ impl Operation {
         Some(simpler)
     }
 
-    /// Whether it only starts a lifetime or a timeout again.
+    /// Whether it only starts a TTL or a timeout again.
     pub(crate) fn is_renewal(&self) -> bool {
         self.retry() == Again
     }

@@ -2,7 +2,7 @@
 //!
 //! It is a property of the stream, and only a command that does nothing else ends it. A table also
 //! shows each protected path as a *mark*, a record below [`PROTECTED`](crate::model::PROTECTED). So
-//! lists, exports and the copies on hosts get the paths in the same order as the keys.
+//! lists, exports and the caches on hosts get the paths in the same order as the keys.
 
 use hivemind_types::wire::grants::Right;
 
@@ -10,11 +10,11 @@ use super::access::{Access, AccessError};
 use super::key_rights::{KeyRights, covers, paths_with_prefix};
 use crate::model::{StreamName, path_from_stored};
 
-/// The target of the log lines about reads of protected keys. Only the voter that answers knows
+/// The target of the log lines about reads of protected keys. Only the voter that responds knows
 /// both the keys and the reader.
 pub const AUDIT_READ: &str = "hivemind::audit::read";
 
-/// The target of the log lines about changes that need the right `admin`.
+/// The target of the log lines about changes that need the `admin` permission.
 pub const AUDIT_CHANGE: &str = "hivemind::audit::change";
 
 /// What a list of keys lacks, because its reader has no grant for it.

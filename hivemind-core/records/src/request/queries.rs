@@ -35,7 +35,7 @@ use crate::model::{
 
 static RUNS: StreamName = built_in_name(RUNS_STREAM);
 
-/// Whether a node asks again if one voter has refused a query from its own copy.
+/// Whether a node asks again if one voter has refused a query from its own replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QueryRetry {
     /// It asks with a quorum, because that voter may not know yet what was created just now.
@@ -71,7 +71,8 @@ requests! {
         wire: released, features: NONE, right: On(stream, Right::Read), retry: WithQuorum
     }
 
-    /// Answers an encoded [`Query::Newest`] or [`Query::Records`] at once, with about `max` bytes.
+    /// Responds to an encoded [`Query::Newest`] or [`Query::Records`] at once, with about `max`
+    /// bytes.
     StartPage { query: Bytes, max: u64 } -> PageStart {
         wire: 3, features: CHUNKS, right: OwnRules, retry: WithQuorum
     }
@@ -86,7 +87,7 @@ requests! {
         wire: released, features: SESSIONS, right: On(&query.table, Right::Read), retry: Never
     }
 
-    /// Up to 1,000 keys and folders that start with `prefix`.
+    /// Up to 1,000 keys and directories that start with `prefix`.
     ListFolder { stream: StreamName, prefix: String, after: String, limit: u32 } -> Folder {
         wire: released, features: VERSIONS, right: On(stream, Right::Read), retry: Never
     }
@@ -219,7 +220,7 @@ requests! {
         wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Never
     }
 
-    /// The saved answer to an HTTP request.
+    /// The saved response to an HTTP request.
     SavedAnswer { request: RequestKey } -> Option<Bytes> {
         wire: released, features: UP_TO_RECORDS_3, right: OwnRules, retry: Never
     }

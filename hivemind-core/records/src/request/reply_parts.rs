@@ -54,7 +54,7 @@ impl Page {
 /// The first chunk of a page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PageStart {
-    /// The encoded answer to the query.
+    /// The encoded response to the query.
     pub answer: Bytes,
     /// The number of bytes that the body of its last record lacks.
     pub missing: u64,
@@ -82,6 +82,6 @@ pub struct Loss {
     /// Each record has one of these revisions. The others belong to other streams, or to removed
     /// records.
     pub revisions: RevisionSet,
-    /// The number of records that the answering voter misses.
+    /// The number of records that the responding voter misses.
     pub records: u64,
 }

@@ -1,9 +1,9 @@
-//! Requests that a client can repeat: each has one effect, and keeps its first answer.
+//! Requests that a client can retry: each has one effect, and keeps its first response.
 //!
-//! A request consists of a few commands, its *steps*. The region keeps a *receipt* with the result
-//! of each step. If the client repeats the request, at any node, each step gets that result again,
-//! and changes nothing. The answer to a request can depend on more than these results. Then its
-//! node also saves the answer.
+//! A request consists of a few commands, its *steps*. The region keeps an *idempotency record* with
+//! the result of each step. If the client retries the request, at any node, each step gets that
+//! result again, and changes nothing. The response to a request can depend on more than these
+//! results. Then its node also saves the response.
 
 use hivemind_types::ids::NodeName;
 use hivemind_types::keys::hash;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::access::{Access, AccessError};
 use crate::model::SESSIONS_TABLE;
 
-/// For whom the id of a request counts. The leader checks it, so no client gets the answer of
+/// For whom the id of a request counts. The leader checks it, so no client gets the response of
 /// another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -28,7 +28,7 @@ pub enum Sender {
     Anyone,
 }
 
-/// Identifies a request and all its repetitions.
+/// Identifies a request and all its retries.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestKey {
     sender: Sender,
@@ -39,13 +39,13 @@ pub struct RequestKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestStep {
     request: RequestKey,
-    /// See [`kind_of`](crate::later::kind_of). A repetition may leave out a command, such as the
+    /// See [`kind_of`](crate::later::kind_of). A retry may leave out a command, such as the
     /// creation of a table, so each kind has its own count.
     kind: u16,
     /// The number of earlier commands of this kind that were not refused.
     number: u32,
     /// The number of refusals since then. A later attempt of the same request replaces a refusal,
-    /// but a repetition of the request does not.
+    /// but a retry of the request does not.
     pub(crate) attempt: u32,
 }
 
@@ -90,7 +90,7 @@ impl RequestKey {
         }
     }
 
-    /// Like a session, a saved answer needs the right to write something in the region.
+    /// Like a session, a saved response needs permission to write something in the region.
     pub(crate) fn check_answer_access(&self, access: &Access<'_>) -> Result<(), AccessError> {
         access.check(Right::Write, SESSIONS_TABLE)?;
         self.check_sender(access)

@@ -61,7 +61,7 @@ pub enum RunCommand {
 /// A query about the runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunQuery {
-    /// Runs, the newest first. Answered with [`RunAnswer::List`].
+    /// Runs, the newest first. The response is [`RunAnswer::List`].
     List {
         /// Only runs before this one.
         before: Option<RunId>,
@@ -70,7 +70,7 @@ pub enum RunQuery {
         /// The maximum number of runs.
         limit: u32,
     },
-    /// One run. Answered with [`RunAnswer::Run`].
+    /// One run. The response is [`RunAnswer::Run`].
     Run {
         /// The run to read.
         id: RunId,
@@ -81,7 +81,7 @@ pub enum RunQuery {
     },
 }
 
-/// The answer to a [`RunQuery`].
+/// The response to a [`RunQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunAnswer {
     /// Runs, the newest first. Empty after the oldest one.

@@ -19,7 +19,7 @@ pub struct Session {
     pub lock_delay_ms: u64,
     /// Whether its end deletes these keys. Otherwise they are only released.
     pub deletes_keys: bool,
-    /// Any text of the program that has created it.
+    /// Any text of the client that has created it.
     pub note: String,
 }
 
@@ -28,8 +28,8 @@ pub struct Session {
 pub enum SessionCommand {
     /// Creates a session, unless it exists. The tie is that to [`Session::host`].
     Create(SessionId, Session, Option<MemberTie>),
-    /// Starts the lifetime again. Refused with
-    /// [`RegionError::Conflict`](crate::RegionError::Conflict) if the session has ended.
+    /// Starts the TTL again. Refused with [`RegionError::Conflict`](crate::RegionError::Conflict)
+    /// if the session has ended.
     Renew(SessionId),
     /// Ends those of these sessions that exist.
     End(Vec<SessionId>),

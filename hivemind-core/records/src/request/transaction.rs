@@ -109,12 +109,12 @@ pub struct Returned {
     /// Whether the step reads values.
     pub has_value: bool,
     /// The voter that sends the outcome adds this. `None` if the value was lost just then, or
-    /// dropped before a late repetition.
+    /// dropped before a late retry.
     pub entry: Option<Entry>,
 }
 
 impl Step {
-    /// The right that the step needs on its keys.
+    /// The permission that the step needs on its keys.
     pub(crate) fn right(&self) -> Right {
         if matches!(self, Step::Get | Step::List | Step::Check(_)) {
             Right::Read

@@ -34,7 +34,7 @@ impl Ticket {
     }
 }
 
-/// The answer to a waiter.
+/// The response to a waiter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Turn {
     /// Whether the waiter should try now. That reserves nothing. Otherwise it asks again.

@@ -1,4 +1,4 @@
-//! The outcomes of the last batches. A repeated batch gets its first outcome.
+//! The outcomes of the last batches. A retried batch gets its first outcome.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,10 @@
 //! Keeps what arrives in [chunks](Piece). Such a byte string is a *blob*.
 //!
-//! Each chunk is a record of one table, with the key `NAME/END`. So blobs are stored, repaired
-//! and counted like all records, and the index alone has their lengths. No ordinary request reaches
-//! that table: each user of blobs has its own requests and rights.
+//! Each chunk is a record of one table, with the key `NAME/END`. So blobs are stored, repaired and
+//! counted like all records, and the index alone has their lengths. No ordinary request reaches
+//! that table: each user of blobs has its own requests and permissions.
 //!
-//! All chunks of a blob have the same end of their lifetime, so an abandoned blob leaves
-//! nothing behind.
+//! All chunks of a blob expire at the same time, so an abandoned blob leaves nothing behind.
 
 use std::sync::Arc;
 
@@ -46,8 +45,8 @@ pub(crate) fn length(streams: &StreamMap, name: &str) -> Result<u64, Fault> {
     Ok(last.and_then(|key| end_in(&key, name)).unwrap_or(0))
 }
 
-/// Appends a chunk if it is the next one, and returns the length of the blob. The lifetime counts
-/// from the first chunk.
+/// Appends a chunk if it is the next one, and returns the length of the blob. The TTL counts from
+/// the first chunk.
 pub(crate) fn add(
     streams: &mut Streams,
     name: &str,
@@ -103,7 +102,7 @@ pub(crate) fn read(streams: &StreamMap, name: &str, offset: u64, max: u64) -> Re
     Ok(bytes.into())
 }
 
-/// Gives a blob a new lifetime.
+/// Gives a blob a new TTL.
 pub(crate) fn keep(
     streams: &mut Streams,
     name: &str,
@@ -118,7 +117,7 @@ pub(crate) fn keep(
     Ok(())
 }
 
-/// Removes one blob, or all below a folder. Each chunk takes a revision of the region.
+/// Removes one blob, or all below a directory. Each chunk takes a revision of the region.
 pub(crate) fn remove(streams: &mut Streams, folder: &str, now: Timestamp) -> Result<(), Fault> {
     let deletions: Vec<NewRecord> = chunks_in(streams, folder)?
         .into_iter()

@@ -62,8 +62,8 @@ impl RegionData {
         }
     }
 
-    /// Moves the ends of all lifetimes and timeouts, because the region had no leader for this
-    /// time, or its clock has jumped.
+    /// Moves the ends of all TTLs and timeouts, because the region had no leader for this time, or
+    /// its clock has jumped.
     pub(crate) fn postpone(&mut self, pause_ms: u64) {
         self.streams.postpone(pause_ms);
         self.receipts.postpone(pause_ms);

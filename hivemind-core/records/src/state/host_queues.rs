@@ -2,7 +2,7 @@
 //!
 //! A host gives each event an id. The ids of one process are consecutive, and begin at a random
 //! number. The region remembers the ranges of ids that it has written, by the name of the host.
-//! They depend neither on time nor on the records, so a host can repeat a batch at any time.
+//! They depend neither on time nor on the records, so a host can retry a batch at any time.
 
 use std::ops::Range;
 

@@ -4,8 +4,9 @@
 //! keeps the result of each [step](RequestStep) as a [`Receipt`]. A retry gets that result instead
 //! of a second effect.
 //!
-//! Receipts are replicated state and expire by the log clock, so a new leader knows the same ones.
-//! None is evicted within its first minute: if there are too many, the leader refuses new steps.
+//! Idempotency records are replicated state and expire by the log clock, so a new leader knows the
+//! same ones. None is evicted within its first minute: if there are too many, the leader refuses
+//! new steps.
 
 use std::sync::Arc;
 
@@ -23,15 +24,15 @@ const MAX_AGE_MS: u64 = 600_000;
 const MAX_REMOVED: usize = 4_096;
 /// The leader lets old entries gather for this time, so that each does not need a command.
 const SWEEP_DELAY_MS: u64 = 10_000;
-/// Above this size of all receipts, the leader refuses new steps. Forgetting a receipt early would
-/// apply its command twice.
+/// Above this size of all idempotency records, the leader refuses new steps. Forgetting an
+/// idempotency record early would apply its command twice.
 const MAX_RECEIPT_BYTES: u64 = 256 << 20;
-/// Above this size of all receipts, no further answer stays with them. All versions must agree on
-/// it.
+/// Above this size of all idempotency records, no further response stays with them. All versions
+/// must agree on it.
 const ANSWER_CAPACITY_BYTES: u64 = 128 << 20;
 /// A result of up to this size needs no allocation. The result of a write is shorter.
 const SHORT_RESULT_BYTES: usize = 22;
-/// The maximum size of an answer that stays with the receipts.
+/// The maximum size of a response that stays with the idempotency records.
 const MAX_LASTING_ANSWER_BYTES: usize = 4 << 10;
 
 const RECEIPTS: Retention = Retention {
@@ -146,10 +147,10 @@ impl AsRef<[u8]> for Receipt {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Receipts {
     steps: Recent<Receipt>,
-    /// The answers and results that can contain values. Without them, a repetition still has no
+    /// The responses and results that can contain values. Without them, a retry still has no
     /// effect.
     contents: Recent<Bytes>,
-    /// The time without a leader, in which no client could repeat a request. It does not count.
+    /// The time without a leader, in which no client could retry a request. It does not count.
     paused_ms: u64,
 }
 
@@ -177,7 +178,7 @@ impl Receipts {
         self.sweep(now);
     }
 
-    /// Changes with each receipt that is added or forgotten.
+    /// Changes with each idempotency record that is added or forgotten.
     pub(crate) fn effects(&self) -> u64 {
         self.steps.hash_of_end()
     }
@@ -220,8 +221,8 @@ impl Receipts {
         lasting.or_else(|| self.contents.get(request.digest()).cloned())
     }
 
-    /// Returns false if the request has an answer already. An answer without values lasts as long
-    /// as a receipt: a refusal may have no other.
+    /// Returns false if the request has a response already. A response without values lasts as long
+    /// as an idempotency record: a refusal may have no other.
     pub(crate) fn save_answer(
         &mut self,
         request: &RequestKey,

@@ -85,7 +85,7 @@ impl ProtectedLogs {
         }
     }
 
-    /// The rules of protected logs for commands. Appending needs no further right.
+    /// The rules of protected logs for commands. Appending needs no further permission.
     pub(crate) fn check_operation(
         &self,
         streams: &StreamMap,

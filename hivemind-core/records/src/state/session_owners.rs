@@ -1,7 +1,7 @@
 //! The credentials that own sessions.
 //!
-//! Renewing a session needs the right to write all its keys. So whoever can add a key can take a
-//! session away from its program.
+//! Renewing a session needs permission to write all its keys. So whoever can add a key can take a
+//! session away from its client.
 
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;

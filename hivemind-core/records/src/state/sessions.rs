@@ -1,7 +1,7 @@
 //! Sessions: leases that hold other keys.
 //!
-//! A session is a key of [`SESSIONS_TABLE`], with a lifetime like any [lease](crate::HeldLease).
-//! When that key ends, the same command releases or deletes all keys that the session holds.
+//! A session is a key of [`SESSIONS_TABLE`], with a TTL like any [lease](crate::HeldLease). When
+//! that key ends, the same command releases or deletes all keys that the session holds.
 
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ impl Sessions {
         self.terms(id).is_some()
     }
 
-    /// Renewing or ending a session needs the right to write all keys that it holds. Without keys,
+    /// Renewing or ending a session needs permission to write all keys that it holds. Without keys,
     /// its owner decides about its end.
     pub(crate) fn check_access(
         &self,

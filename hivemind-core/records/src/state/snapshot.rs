@@ -151,7 +151,7 @@ pub(crate) fn encode_part(
         encode_head(region, version, bytes);
         (0, Revision(0))
     });
-    // A copy that differs is set aside with all its records.
+    // A replica that differs is set aside with all its records.
     let mut streams = StreamMap::clone(&region.streams);
     streams.trust_all();
     for stream in streams.values().skip(number as usize) {

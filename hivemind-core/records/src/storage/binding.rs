@@ -1,7 +1,7 @@
 //! Binds each *extent* of a file, a block or a large body, to that file and to its place.
 //!
 //! A disk can return an extent of another place, of another file, or of a deleted one. Such an
-//! extent has a right CRC-32, so that is not enough.
+//! extent has a correct CRC-32, so that is not enough.
 //!
 //! ```text
 //! bound layout:  content   stamp (u64)   CRC-32 of both
@@ -100,7 +100,7 @@ impl Binding {
         self
     }
 
-    /// Whether an extent with a right CRC-32 belongs at a place.
+    /// Whether an extent with a correct CRC-32 belongs at a place.
     pub(super) fn accepts(&self, extent: &[u8], place: Place) -> bool {
         debug_assert!(
             extent.len() >= place.length() + CHECKSUM_BYTES,

@@ -41,7 +41,7 @@ impl Confirmation<'_> {
     /// Hashes what is below an extent, and then the extent itself. A body has the level 0.
     fn visit(&mut self, place: Place, level: u8) -> Result<(), FileError> {
         let id = self.file.id();
-        // The hash shows whether a correction is right.
+        // The hash shows whether a correction has worked.
         let extent = place.read(self.file, CHECKSUM_BYTES, ReadMode::Correcting)?;
         if level > 0 {
             let block =

@@ -46,7 +46,7 @@ pub(super) struct SortedFile {
     top: OnceLock<Top>,
     /// Empty for a plain file that is not confirmed.
     pub(super) binding: OnceLock<Binding>,
-    /// Whether a right CRC-32 suffices.
+    /// Whether a correct CRC-32 suffices.
     pub(super) is_assumed_intact: AtomicBool,
     /// Whether a read has failed, in any clone of the region. This starts the repair.
     pub(super) is_suspect: AtomicBool,

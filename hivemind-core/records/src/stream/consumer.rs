@@ -28,7 +28,7 @@ use crate::storage::ReadError;
 
 /// The maximum number of failed records that a consumer lists. Older ones are forgotten.
 const MAX_FAILED: usize = 1_000;
-/// The maximum size of those in an answer.
+/// The maximum size of those in a response.
 const MAX_LISTED_BYTES: u64 = 1 << 20;
 /// The approximate size of a consumer without its records and its secret, in bytes.
 const CONSUMER_BYTES: u64 = 1_024;
@@ -674,7 +674,7 @@ impl Consumer {
     }
 
     /// The last records that failed, the oldest first. If their subjects are long, only as many as
-    /// fit in an answer.
+    /// fit in a response.
     pub(crate) fn failed(&self) -> impl Iterator<Item = &FailedRecord> {
         let mut bytes = 0;
         let fitting = self.failed.iter().rev().take_while(|failed| {

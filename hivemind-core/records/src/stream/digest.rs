@@ -40,8 +40,8 @@ pub(super) fn hash_of_record(record: &Record, attributes: Attributes) -> u64 {
 }
 
 impl Stream {
-    /// The end in a stored record, if readers see it. While a lifetime runs, its map has the end,
-    /// and each voter may store another one.
+    /// The end in a stored record, if readers see it. While a TTL runs, its map has the end, and
+    /// each voter may store another one.
     pub(super) fn last_end_of(&self, record: &Record) -> Result<Option<Timestamp>, ReadError> {
         let Some(end) = record.expires else {
             return Ok(None);

@@ -7,11 +7,11 @@ use hivemind_types::time::Timestamp;
 use crate::model::Revision;
 use crate::storage::{AnyMap, Body, FileError, Key, Map, Value};
 
-/// The end of a lifetime, without the pauses so far.
+/// The end of a TTL, without the pauses so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct End(u64);
 
-/// The lifetimes of the newest records. They are apart from the records, so that a renewal or an
+/// The TTLs of the newest records. They are apart from the records, so that a renewal or an
 /// election rewrites none.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Lifetimes {
@@ -51,7 +51,7 @@ impl Lifetimes {
         })
     }
 
-    /// The lifetimes of the records after a revision, in their order.
+    /// The TTLs of the records after a revision, in their order.
     pub(super) fn after(
         &self,
         revision: Revision,
@@ -61,7 +61,7 @@ impl Lifetimes {
             .map(|entry| entry.map(|(revision, end)| (revision, self.time(end))))
     }
 
-    /// The lifetimes that one of the two maps can still read. Most come twice.
+    /// The TTLs that one of the two maps can still read. Most come twice.
     pub(super) fn readable(&self) -> impl Iterator<Item = (Revision, Timestamp)> {
         let from_other = self
             .by_end

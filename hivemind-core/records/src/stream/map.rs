@@ -59,7 +59,7 @@ impl StreamMap {
             .map(|(name, stream)| stream.status(name))
     }
 
-    /// The keys of a stream on which a request has a right.
+    /// The keys of a stream on which a request has a permission.
     pub(crate) fn rights<'a>(
         &'a self,
         access: &'a Access<'a>,
@@ -73,7 +73,7 @@ impl StreamMap {
         }
         let protected = match self.get(stream) {
             // With a grant on a path, a DNS server must be able to wait for the first entry, and a
-            // program to write it.
+            // client to write it.
             None if right <= Right::Write && stream.as_str() == REGISTRY => Some(&[][..]),
             found => found.and_then(Stream::protected),
         };

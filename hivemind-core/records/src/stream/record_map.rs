@@ -53,7 +53,7 @@ pub(crate) struct Records {
     /// The revisions that the leader has found on no voter. This is replicated, and also hides a
     /// record that has returned.
     pub(crate) lost: RevisionSet,
-    /// The revisions in which this copy differs from the majority. Their records stay, but reads
+    /// The revisions in which this replica differs from the majority. Their records stay, but reads
     /// treat them as missing.
     pub(crate) distrusted: RevisionSet,
 }

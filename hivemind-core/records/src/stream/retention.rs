@@ -1,4 +1,4 @@
-//! Removes the records that exceed the limits of a stream, or whose lifetime has ended.
+//! Removes the records that exceed the limits of a stream, or whose TTL has expired.
 //!
 //! A *sweep* removes many records in the order of each index, so it reads each block once. With the
 //! feature `records-3`, sweeps are paced: the leader proposes one step per tick, and a write does
@@ -25,7 +25,7 @@ const STEP: usize = 8_192;
 /// A deleted key loses all its versions at once. So a table that keeps more than this many has
 /// smaller steps.
 const VERSIONS_OF_FULL_STEP: u32 = 10;
-/// The maximum number of lifetimes that end in a paced step. Each costs as much as a write.
+/// The maximum number of TTLs that end in a paced step. Each costs as much as a write.
 const ENDED_PER_STEP: usize = 2_048;
 /// Up to this number of records, each write keeps a stream exactly within its limits.
 const SMALL: u64 = 1_024;
@@ -371,9 +371,8 @@ impl Stream {
             .count() as u32)
     }
 
-    /// Deletes subjects whose lifetime has ended, and removes old records. `swept` counts the
-    /// records of this step in all streams. Returns the names of the consumers with overdue
-    /// records.
+    /// Deletes subjects whose TTL has expired, and removes old records. `swept` counts the records
+    /// of this step in all streams. Returns the names of the consumers with overdue records.
     pub(crate) fn expire(
         &mut self,
         last: &mut Revision,

@@ -16,7 +16,7 @@ const MAX_VALUE_BYTES: usize = 64 << 10;
 /// A record of a stream. If it is in a file, a large body is only read on request.
 #[derive(Clone)]
 pub(crate) struct StoredRecord {
-    /// The number of records that this copy of the stream got before.
+    /// The number of records that this replica of the stream got before.
     pub(crate) ordinal: u64,
     /// Its body may be missing, and its end may be outdated.
     pub(crate) head: SharedRecord,

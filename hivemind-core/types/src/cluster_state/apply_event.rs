@@ -148,7 +148,7 @@ impl ClusterState {
         detail: Option<EventDetail>,
         time: Timestamp,
     ) -> Option<()> {
-        // A voter that was cut off before its failure was known has been down since then.
+        // A voter that was partitioned before its failure was known has been down since then.
         if !matches!(event, Event::RestartOverdue { node } if self.is_cut_off(*node)) {
             self.update_ties(event);
             self.update_absent_hosts(event, time);
@@ -272,7 +272,7 @@ impl ClusterState {
         event: &Event,
         time: Timestamp,
     ) -> Option<()> {
-        // A member that was cut off has been down since then.
+        // A member that was partitioned has been down since then.
         if !self.is_cut_off(node) {
             self.member_cut_off(node, event, time)?;
         }

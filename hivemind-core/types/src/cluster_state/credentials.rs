@@ -39,7 +39,7 @@ pub(super) struct CredentialAdditions {
 pub struct KnownCredential<'a> {
     /// Its id, which a rotation keeps.
     pub id: CredentialId,
-    /// Its label, current secret and rights.
+    /// Its label, current secret and permissions.
     pub credential: &'a Credential,
     /// When and for what it is valid.
     pub terms: &'a CredentialTerms,
@@ -64,12 +64,12 @@ pub enum SecretStatus {
     Overlapping,
     /// A rotation has replaced it, and the overlap is over.
     Replaced,
-    /// The lifetime of its credential is over.
+    /// The TTL of its credential has expired.
     Expired,
 }
 
 impl SecretStatus {
-    /// Whether requests with the secret have the rights of its credential.
+    /// Whether requests with the secret have the permissions of its credential.
     pub fn is_valid(self) -> bool {
         matches!(self, SecretStatus::Current | SecretStatus::Overlapping)
     }
@@ -156,7 +156,7 @@ impl CredentialTable {
         })
     }
 
-    /// The credential whose rights the secret with this hash gives at this time.
+    /// The credential whose permissions the secret with this hash gives at this time.
     pub fn find_valid(&self, hash: &Digest256, now: Timestamp) -> Option<KnownCredential<'_>> {
         let (known, status) = self.find(hash, now)?;
         status.is_valid().then_some(known)

@@ -1,5 +1,5 @@
 //! Remembers which regions operators have deleted. A host that returns much later then knows that
-//! its copy is not needed.
+//! its replica is not needed.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use crate::ids::GroupId;
 use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
-/// The maximum number of names to remember. Copies of regions that were deleted earlier are set
+/// The maximum number of names to remember. Replicas of regions that were deleted earlier are set
 /// aside instead of deleted.
 const MAX_NAMES: usize = 256;
 /// The size of the entries that stand for deleted regions in an encoded state. No region has this

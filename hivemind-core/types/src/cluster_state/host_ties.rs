@@ -149,7 +149,7 @@ impl ClusterState {
     }
 
     /// Like [`ClusterState::holds_ties_of`], for what the site of the host uses. That lasts for as
-    /// long as the host is only cut off.
+    /// long as the host is only partitioned.
     pub fn holds_local_ties_of(&self, name: &NodeName) -> bool {
         self.holds_ties_of(name)
             || self

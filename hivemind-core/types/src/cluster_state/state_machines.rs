@@ -1,4 +1,5 @@
-//! The regions whose content is the state machine of a program, and the members that can hold them.
+//! The regions whose content is the state machine of an application, and the members that can hold
+//! them.
 //!
 //! A host of a state machine needs two things. Its own word says that it has *installed* the code.
 //! Its admission says that it *may hold* the data: it has the role of the region, or may vote in
@@ -84,7 +85,7 @@ impl ClusterState {
             .filter(|host| !self.is_voter(**host) && self.has_role(**host, &region.name))
             .count();
         let tolerant = (self.voters().count() + added).min(TOLERANT_SIZE);
-        // It does not shrink if a daemon takes the place of a program among the voters of the
+        // It does not shrink if a daemon takes the place of an application among the voters of the
         // cluster.
         size_for(voting.max(tolerant)).max(region.size)
     }
@@ -130,7 +131,8 @@ impl ClusterState {
         known.ne(&installed).then_some(installed)
     }
 
-    /// A state machine whose copy waits on a daemon for its first voter, and that a member can run.
+    /// A state machine whose replica waits on a daemon for its first voter, and that a member can
+    /// run.
     #[doc(hidden)]
     pub fn held_state_machine_for(&self, node: NodeId) -> Option<GroupId> {
         let is_held =

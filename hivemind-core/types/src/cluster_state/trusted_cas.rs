@@ -104,7 +104,7 @@ impl ClusterState {
     }
 
     /// Whether only this voter or learner reported to hold the key of the current CA. The key could
-    /// be lost with it. Returns false if no voter reports keys, which is the case if a program
+    /// be lost with it. Returns false if no voter reports keys, which is the case if an application
     /// manages the CA.
     pub fn is_last_ca_key_holder(&self, node: NodeId) -> bool {
         let keeps = |node: &NodeId| {

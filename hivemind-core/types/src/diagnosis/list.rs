@@ -16,10 +16,10 @@ use crate::time::Timestamp;
 pub const QUORUM_PROBLEM: &str = "cluster/quorum";
 /// The id of the problem that the voters lack changes which they had confirmed.
 pub const FORK_PROBLEM: &str = "cluster/history-fork";
-/// The name of the symptom that counts those for which a list has no room.
+/// The name of the symptom that counts those that do not fit in a list.
 pub const MORE_PROBLEMS: &str = "more-problems";
 
-/// A cause of other problems: a host is down, a site is cut off, or the quorum is lost.
+/// A cause of other problems: a host is down, a site is partitioned, or the quorum is lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outage {
     /// The outage as a problem.
@@ -28,8 +28,8 @@ pub struct Outage {
     pub lost: BTreeSet<ProblemSubject>,
     /// The id of a larger outage that includes this one, if the list has that.
     pub part_of: Option<String>,
-    /// Whether it is a problem even without effects. A host that has just failed may return at
-    /// once.
+    /// Whether `hivemind problems` reports it even without effects. A host that has just failed may
+    /// return at once.
     pub is_lasting: bool,
 }
 
@@ -71,7 +71,7 @@ pub struct ProblemList {
     pub reports: Vec<SymptomReport>,
     /// What can explain these reports.
     pub outages: Vec<Outage>,
-    /// Whether a voter has answered that knows the reports of all members.
+    /// Whether the list comes from a voter that knows the reports of all members.
     pub is_complete: bool,
 }
 
@@ -156,8 +156,8 @@ impl ProblemList {
         })
     }
 
-    /// Whether all members that reported a problem are down or cut off. Then its end is unknown,
-    /// whatever [`is_over`](Self::is_over) says.
+    /// Whether all members that reported a problem are down or partitioned. Then its end is
+    /// unknown, whatever [`is_over`](Self::is_over) says.
     pub fn has_lost_reporters(&self, problem: &Diagnosis) -> bool {
         problem
             .descriptions()

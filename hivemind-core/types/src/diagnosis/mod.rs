@@ -1,7 +1,7 @@
 //! What members find wrong, and how their reports add up to one problem for each cause.
 //!
 //! A member reports *symptoms*. A voter adds the *outages* that the cluster state shows: hosts that
-//! are down, and sites that are cut off. A symptom names what would explain it, so any node can
+//! are down, and sites that are partitioned. A symptom names what would explain it, so any node can
 //! turn both lists into the same *diagnoses*. The grouping never interprets the English text.
 
 mod host_names;

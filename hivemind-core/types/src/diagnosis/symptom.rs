@@ -68,8 +68,8 @@ impl FromStr for ProblemSeverity {
     }
 }
 
-/// How long a symptom must last before it is a problem. Changes of the cluster cause many of them
-/// for a moment.
+/// How long a symptom must last before `hivemind problems` reports it. Changes of the cluster cause
+/// many of them for a moment.
 pub fn problem_tolerance(kind: ProblemKind) -> Duration {
     match kind {
         ProblemKind::FewVoters
@@ -98,7 +98,7 @@ pub enum ProblemSubject {
     Region(#[serde(deserialize_with = "codec::printable")] String),
     /// A role, on all of its hosts.
     Role(#[serde(deserialize_with = "codec::printable")] String),
-    /// A web-hook, by its id.
+    /// A webhook, by its id.
     Hook(#[serde(deserialize_with = "codec::printable")] String),
     /// A join token, by its id.
     Token(#[serde(deserialize_with = "codec::printable")] String),
@@ -252,7 +252,7 @@ impl Symptom {
         )
     }
 
-    /// Whether it is a notice. The lists and metrics of version 0.1.2 omit those, because programs
+    /// Whether it is a notice. The lists and metrics of version 0.1.2 omit those, because clients
     /// take each entry for a fault.
     pub fn is_notice(&self) -> bool {
         self.severity == ProblemSeverity::Notice

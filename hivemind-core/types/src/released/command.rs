@@ -71,7 +71,7 @@ pub enum Command {
         label: Label,
         /// What a node may do that joins with this token.
         permissions: NodePermissions,
-        /// The lifetime by the log clock: above zero, at most
+        /// The TTL by the log clock: above zero, at most
         /// [`MAX_TOKEN_TTL`](crate::wire::command::MAX_TOKEN_TTL).
         ttl: Duration,
         /// The number of keys that may enroll with it, at least 1.
@@ -129,7 +129,7 @@ pub enum Command {
         /// Everything that it may do from now on.
         permissions: NodePermissions,
     },
-    /// Takes the services of a host out of all answers, or back. This stays in effect if the host
+    /// Takes the services of a host out of rotation, or back. This stays in effect if the host
     /// fails and joins again.
     SetDrained {
         /// The key of the host, which is a member or enrolled.
@@ -188,7 +188,7 @@ pub enum Command {
     },
     /// Replaces the recovery key.
     ReplaceRecoveryKey {
-        /// The public half of the new key.
+        /// The new public key.
         key: PublicKey,
     },
     /// Replaces what a credential permits.
@@ -229,10 +229,10 @@ pub enum Command {
         /// The voters of the Raft group. If others were chosen since, the command changes nothing.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with the copy of one voter, because the majority of its voters is lost.
-    /// The last changes may be lost.
+    /// Continues a region with the replica of one voter, because the majority of its voters is
+    /// lost. The last changes may be lost.
     RecoverRegion {
-        /// The voter that has the copy.
+        /// The voter that has the replica.
         node: NodeId,
         /// The Raft group of the region, which is replaced by a new one.
         group: GroupId,

@@ -2,7 +2,7 @@
 //! released.
 //!
 //! A hold matters while older versions share the log, so it cannot have a new encoding. It is
-//! stored as a credential without rights and without a secret, which every version keeps.
+//! stored as a credential without permissions and without a secret, which every version keeps.
 
 use crate::ids::Digest256;
 use crate::keys::hash;

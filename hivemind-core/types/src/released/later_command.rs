@@ -28,11 +28,11 @@ pub enum LaterCommand {
         /// The voters of the Raft group.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in
+    /// Continues a region with a replica that `node` has, as a new Raft group. Unlike in
     /// `Command::RecoverRegion`, the node does not have to be a voter of the region, and the
     /// cluster does not have to know the region.
     ContinueRegion {
-        /// The host that has the copy.
+        /// The host that has the replica.
         node: NodeId,
         /// The name of the region.
         name: RegionName,

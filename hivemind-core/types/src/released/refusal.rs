@@ -1,5 +1,5 @@
-//! The outcomes and refusals that programs get from the control plane. The protocol has open enums,
-//! which convert to these.
+//! The outcomes and refusals that applications get from the control plane. The protocol has open
+//! enums, which convert to these.
 
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ pub enum Outcome {
     /// The command was not applied and never will be.
     Refused(Refusal),
     /// It is not known whether the command was or will be applied: the leader changed, or there was
-    /// no answer in time.
+    /// no response in time.
     OutcomeUnknown,
 }
 
@@ -102,7 +102,7 @@ pub enum Refusal {
         "unknown join token: it was revoked, has expired, or belongs to another cluster; ask for a new one"
     )]
     NoSuchToken,
-    /// The lifetime of the join token is over.
+    /// The TTL of the join token has expired.
     #[error("the join token has expired; ask for a new one")]
     TokenExpired,
     /// The join token has no uses left.

@@ -1,7 +1,7 @@
 //! The digest of all that a region contains, and the comparison of two digests.
 //!
-//! Copies that have applied the same log have the same digest, whatever their files, restarts and
-//! repairs. What a copy cannot read is marked as unread, and never counts as a difference.
+//! Replicas that have applied the same log have the same digest, whatever their files, restarts and
+//! repairs. What a replica cannot read is marked as unread, and never counts as a difference.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,7 @@ use super::stream_name::StreamName;
 /// The number of streams that the text of a difference names.
 const MAX_NAMED_STREAMS: usize = 4;
 
-/// The digest of a copy of a region at one index of its log.
+/// The digest of a replica of a region at one index of its log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentDigest {
     version: u8,
@@ -41,15 +41,15 @@ pub struct StreamDigest {
 /// The result of comparing two digests of the same index.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Agreement {
-    /// Both copies have the same content.
+    /// Both replicas have the same content.
     Equal,
     /// Some content could not be compared, and the rest is equal.
     Unknown,
-    /// Both copies have read content that differs.
+    /// Both replicas have read content that differs.
     Different(Difference),
 }
 
-/// The parts in which two copies differ.
+/// The parts in which two replicas differ.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Difference {
     /// The streams that differ, with the ranges in which their records do.
@@ -95,7 +95,7 @@ impl ContentDigest {
     /// compared.
     pub const VERSION: u8 = 1;
 
-    /// The digest of a copy of which nothing could be read.
+    /// The digest of a replica of which nothing could be read.
     pub fn unread() -> Self {
         ContentDigest {
             version: Self::VERSION,
@@ -118,7 +118,7 @@ impl ContentDigest {
                 .all(|stream| stream.indexes.is_some() && stream.unread.is_empty())
     }
 
-    /// Whether both copies could read the places of a difference, and are equal there.
+    /// Whether both replicas could read the places of a difference, and are equal there.
     pub fn agrees_on(&self, other: &ContentDigest, difference: &Difference) -> bool {
         let agrees_on_stream = |(name, revisions): (&StreamName, &RevisionSet)| {
             let Some((own, other)) = self.streams.get(name).zip(other.streams.get(name)) else {
@@ -142,7 +142,7 @@ impl ContentDigest {
             && difference.streams.iter().all(agrees_on_stream)
     }
 
-    /// Compares what both copies could read.
+    /// Compares what both replicas could read.
     pub fn compare(&self, other: &ContentDigest) -> Agreement {
         if !self.is_usable() || !other.is_usable() {
             return Agreement::Unknown;
@@ -152,7 +152,7 @@ impl ContentDigest {
             is_only_in_records: self.shared == other.shared,
         };
         for (name, own) in &self.streams {
-            // A stream that only one copy has shows in the shared part.
+            // A stream that only one replica has shows in the shared part.
             let Some(other) = other.streams.get(name) else {
                 continue;
             };

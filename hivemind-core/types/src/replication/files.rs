@@ -63,7 +63,7 @@ impl FileError {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum ReadError {
-    /// A file of this node has failed. Its repair begins by itself.
+    /// A file of this node has failed. Its repair begins automatically.
     #[error(transparent)]
     File(#[from] FileError),
     /// This node is fetching the record from other voters.

@@ -33,8 +33,8 @@ pub enum GroupOutcome {
         /// The maximum size in bytes.
         limit: u64,
     },
-    /// There was no answer in time, or the outcome is forgotten. The command may have been applied,
-    /// or may be applied later.
+    /// There was no response in time, or the outcome is forgotten. The command may have been
+    /// applied, or may be applied later.
     Unknown,
     /// The leader does not know the command. It was not applied.
     Invalid,

@@ -1,7 +1,7 @@
 //! Hashes of records, added up by ranges of revisions.
 //!
 //! The ranges have the same width, which is a power of two. Two neighbors join by adding their
-//! sums. So the number of ranges has a limit, and copies with different widths can still be
+//! sums. So the number of ranges has a limit, and replicas with different widths can still be
 //! compared. The hashes find faults; they do not protect against a voter that lies.
 
 use std::collections::BTreeMap;

@@ -49,7 +49,7 @@ pub trait Apply<D>: Send + 'static {
         MetricsReader::default()
     }
 
-    /// Returns an object through which the node's program uses the running role, for example to
+    /// Returns an object through which the node's application uses the running role, for example to
     /// change what it publishes. Called once, after [`start`](Self::start). Default: none.
     fn handle(&self) -> Option<RoleHandle> {
         None
@@ -63,7 +63,7 @@ pub trait Apply<D>: Send + 'static {
     }
 }
 
-/// An object through which a program uses a running role. Both know its type.
+/// An object through which an application uses a running role. Both know its type.
 pub type RoleHandle = Arc<dyn Any + Send + Sync>;
 
 /// What a role gets from its node.
@@ -71,7 +71,7 @@ pub type RoleHandle = Arc<dyn Any + Send + Sync>;
 pub struct RoleContext {
     /// The name of the node and its host.
     pub name: NodeName,
-    /// The node's data folder, where the role may keep files that start with its name. `None` if
+    /// The node's data directory, where the role may keep files that start with its name. `None` if
     /// the node has none.
     pub data_dir: Option<PathBuf>,
     /// The addresses at which other nodes reach this one.

@@ -1,8 +1,8 @@
-//! What a program needs to know about a role to offer it in its settings.
+//! What a binary needs to know about a role to offer it in its settings.
 
 use super::{InstalledRole, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
 
-/// Describes a role. Its crate exports one constant of this type, and each program has a list of
+/// Describes a role. Its crate exports one constant of this type, and each binary has a list of
 /// them.
 #[derive(Clone, Copy, Debug)]
 pub struct RoleDescriptor {

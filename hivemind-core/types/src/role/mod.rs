@@ -2,7 +2,7 @@
 //!
 //! A role is level-triggered. Its pure half, [`Role`], computes a desired state from the view. Its
 //! outer half, [`Apply`], applies that state outside the node, and may publish sections. A
-//! [`RoleDescriptor`] offers both to the users of a program.
+//! [`RoleDescriptor`] offers both to the users of a binary.
 
 mod apply;
 mod descriptor;

@@ -105,7 +105,7 @@ pub fn in_site(mut member: MemberInfo, site: &str, is_behind_nat: bool) -> Membe
     member
 }
 
-/// Marks a member as cut off with the next event.
+/// Marks a member as partitioned with the next event.
 pub fn cut_off(cluster_state: &mut ClusterState, node: NodeId) {
     let index = cluster_state.position().index.next();
     let logged = LogEvent::with_detail(

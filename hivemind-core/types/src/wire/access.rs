@@ -319,7 +319,7 @@ pub enum AdmissionChange {
     DrainChanged {
         /// The name of the host.
         name: NodeName,
-        /// Whether its services are taken out of all answers.
+        /// Whether its services are taken out of rotation.
         is_drained: bool,
         /// Why, if the operator said so.
         reason: Option<Label>,

@@ -36,7 +36,7 @@ pub enum VoterOverride {
     Never,
 }
 
-/// The longest lifetime of a join token: 366 days.
+/// The longest TTL of a join token: 366 days.
 pub const MAX_TOKEN_TTL: Duration = Duration::from_secs(366 * 24 * 3600);
 /// The time during which a former CA stays trusted after its replacement, by the log clock. No
 /// certificate is valid for longer, so afterwards all running nodes have one of the new CA.

@@ -68,7 +68,7 @@ pub enum ControlOperation {
         label: Label,
         /// What a node may do that joins with this token.
         permissions: NodePermissions,
-        /// The lifetime by the log clock: above zero, at most
+        /// The TTL by the log clock: above zero, at most
         /// [`MAX_TOKEN_TTL`](super::command::MAX_TOKEN_TTL).
         ttl: Duration,
         /// The number of keys that may enroll with it, at least 1.
@@ -125,7 +125,7 @@ pub enum ControlOperation {
         /// Everything that it may do from now on.
         permissions: NodePermissions,
     },
-    /// Takes the services of a host out of all answers, or back. This stays in effect if the host
+    /// Takes the services of a host out of rotation, or back. This stays in effect if the host
     /// fails and joins again.
     SetDrained {
         /// The key of the host, which is a member or enrolled.
@@ -184,7 +184,7 @@ pub enum ControlOperation {
     },
     /// Replaces the recovery key.
     ReplaceRecoveryKey {
-        /// The public half of the new key.
+        /// The new public key.
         key: PublicKey,
     },
     /// Replaces what a credential permits.
@@ -227,10 +227,10 @@ pub enum ControlOperation {
         /// nothing.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with the copy of one voter, because the majority of its voters is lost.
-    /// The last changes may be lost.
+    /// Continues a region with the replica of one voter, because the majority of its voters is
+    /// lost. The last changes may be lost.
     RecoverRegion {
-        /// The voter that has the copy.
+        /// The voter that has the replica.
         node: NodeId,
         /// The Raft group of the region, which is replaced by a new one.
         group: GroupId,
@@ -262,11 +262,11 @@ pub enum ControlOperation {
         /// The voters of the Raft group.
         voters: BTreeSet<NodeId>,
     },
-    /// Continues a region with a copy that `node` has, as a new Raft group. Unlike in
+    /// Continues a region with a replica that `node` has, as a new Raft group. Unlike in
     /// `Self::RecoverRegion`, the node does not have to be a voter of the region, and the cluster
     /// does not have to know the region.
     ContinueRegion {
-        /// The host that has the copy.
+        /// The host that has the replica.
         node: NodeId,
         /// The name of the region.
         name: RegionName,
@@ -274,7 +274,7 @@ pub enum ControlOperation {
         size: u8,
         /// The Raft group that the region has now. If it has another one, the operation is refused
         /// as outdated. For a state machine that the cluster does not know, it is the group of the
-        /// copy.
+        /// replica.
         replaces: Option<GroupId>,
     },
     /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same
@@ -295,21 +295,21 @@ pub enum ControlOperation {
         id: CredentialId,
         /// The hash of the secret, and what it permits.
         credential: Credential,
-        /// Its lifetime, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`:
-        /// it does not expire.
+        /// Its TTL, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`: it
+        /// does not expire.
         ttl: Option<Duration>,
-        /// Whether it reads only metrics and lists of targets. It must have no right and no grants
-        /// then.
+        /// Whether it reads only metrics and lists of targets. It must have no permission and no
+        /// grants then.
         is_for_monitoring: bool,
     },
-    /// Gives a credential a new lifetime, also if it has expired.
+    /// Gives a credential a new TTL, also if it has expired.
     RenewCredential {
         /// The id of the credential.
         id: CredentialId,
-        /// Its lifetime from now. `None`: it does not expire.
+        /// Its TTL from now. `None`: it does not expire.
         ttl: Option<Duration>,
     },
-    /// Replaces the secret of a credential, and begins its lifetime again, also if it has expired.
+    /// Replaces the secret of a credential, and begins its TTL again, also if it has expired.
     RotateCredential {
         /// The id of the credential, which stays.
         id: CredentialId,
@@ -319,8 +319,8 @@ pub enum ControlOperation {
         /// rotation.
         overlap: Duration,
     },
-    /// Ends the lifetime or the overlaps of a credential, if their time has come. The leader
-    /// proposes it.
+    /// Ends the TTL or the overlaps of a credential, if their time has come. The leader proposes
+    /// it.
     ExpireCredential {
         /// The id of the credential.
         id: CredentialId,
@@ -356,7 +356,7 @@ pub enum ControlOperation {
         label: Label,
         /// What its hosts may do, which includes no vote and no region.
         permissions: NodePermissions,
-        /// The lifetime of the token by the log clock.
+        /// The TTL of the token by the log clock.
         ttl: Duration,
         /// The number of hosts that it admits at a time, at least 1.
         uses: u32,
@@ -378,7 +378,7 @@ pub enum ControlOperation {
         /// The number of the last departure that the report covers.
         through: u64,
     },
-    /// Marks a member as [cut off](crate::cluster_state::ClusterState::is_cut_off). The leader
+    /// Marks a member as [partitioned](crate::cluster_state::ClusterState::is_cut_off). The leader
     /// proposes it, and `FinishRestart` ends it.
     MarkCutOff {
         /// A member with a site, which no voter has heard for some time.
@@ -406,8 +406,8 @@ pub enum ControlOperation {
         /// `None`: its settings decide.
         site: Option<SiteName>,
     },
-    /// Creates a region whose content is the state machine of a program. It starts when enough of
-    /// its hosts have installed that.
+    /// Creates a region whose content is the state machine of an application. It starts when enough
+    /// of its hosts have installed that.
     CreateStateMachine {
         /// The name of the state machine, which no other region has.
         name: RegionName,
@@ -417,10 +417,10 @@ pub enum ControlOperation {
     /// Replaces the state machines that a member has installed. Those that it may not hold are
     /// ignored.
     ///
-    /// A member repeats its declaration to become the first voter of a state machine whose copy
+    /// A member repeats its declaration to become the first voter of a state machine whose replica
     /// waits on a daemon.
     DeclareStateMachines {
-        /// The member that runs the program.
+        /// The member that runs the application.
         node: NodeId,
         /// At most [`MAX_STATE_MACHINES`](super::region::MAX_STATE_MACHINES) names.
         names: BTreeSet<RegionName>,
@@ -440,7 +440,7 @@ pub enum ControlOperation {
         id: CredentialId,
         /// The hash of the secret, and what it permits.
         credential: Credential,
-        /// The lifetime by the log clock. `None`: it does not expire.
+        /// The TTL by the log clock. `None`: it does not expire.
         ttl: Option<Duration>,
         /// Whether it reads only metrics and lists of targets.
         is_for_monitoring: bool,
@@ -453,8 +453,8 @@ pub enum ControlOperation {
         /// The new number, which is odd.
         voters: u8,
     },
-    /// Sets how long a ship may be cut off before that is more than a notice. Refused for a site
-    /// with hosts ashore.
+    /// Sets how long a ship may be partitioned before that is more than a notice. Refused for a
+    /// site with hosts ashore.
     SetTimeAway {
         /// The name of the ship.
         site: SiteName,

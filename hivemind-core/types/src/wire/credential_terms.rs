@@ -1,4 +1,4 @@
-//! The lifetime of a credential, its former secrets, and its purpose. They need the feature
+//! The TTL of a credential, its former secrets, and its purpose. They need the feature
 //! `credentials-2`.
 //!
 //! Each end takes effect twice. Every node compares it with its own clock, which needs no quorum.
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::ids::Digest256;
 use crate::time::Timestamp;
 
-/// The maximum lifetime of a credential, and the maximum overlap of a rotation: 3,660 days.
+/// The maximum TTL of a credential, and the maximum overlap of a rotation: 3,660 days.
 pub const MAX_LIFETIME: Duration = Duration::from_hours(3660 * 24);
 /// The maximum number of former secrets of one credential that work at once.
 pub const MAX_FORMER_SECRETS: usize = 4;
@@ -83,7 +83,7 @@ pub struct CredentialTerms {
     pub lifetime: Option<Period>,
     /// The oldest first. At most [`MAX_FORMER_SECRETS`] of them work.
     pub former_secrets: Vec<FormerSecret>,
-    /// Whether it reads metrics and lists of targets, and nothing else. It has no right and no
+    /// Whether it reads metrics and lists of targets, and nothing else. It has no permission and no
     /// grants.
     pub is_for_monitoring: bool,
 }
@@ -96,13 +96,13 @@ impl CredentialTerms {
         is_for_monitoring: false,
     };
 
-    /// Whether the lifetime is over at this time.
+    /// Whether the TTL has expired at this time.
     pub fn has_expired(&self, now: Timestamp) -> bool {
         self.lifetime.is_some_and(|lifetime| lifetime.end <= now)
     }
 
     /// Whether this is a former secret, and each rotation since had an overlap. One without it is
-    /// the answer to a theft.
+    /// the response to a theft.
     pub(crate) fn was_replaced_with_overlap(&self, hash: &Digest256) -> bool {
         let mut ordinary = self
             .former_secrets
@@ -112,7 +112,7 @@ impl CredentialTerms {
         ordinary.any(|former| former.hash == *hash)
     }
 
-    /// Whether the lifetime is over, or an overlap whose end the log does not have yet.
+    /// Whether the TTL has expired, or an overlap whose end the log does not have yet.
     pub fn has_due_end(&self, now: Timestamp) -> bool {
         self.has_expired(now)
             || self

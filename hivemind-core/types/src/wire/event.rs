@@ -125,7 +125,7 @@ pub enum Event {
         /// its site, also the subscribers there.
         listed: Vec<MemberInfo>,
     },
-    /// The services of a member were taken out of all answers, or back.
+    /// The services of a member were taken out of rotation, or back.
     DrainChanged {
         /// The member.
         node: NodeId,
@@ -140,12 +140,12 @@ pub enum Event {
     /// failure from now on. Or a voter failed, and stays a member until it is replaced. See also
     /// [`EventDetail::TiesReleased`].
     RestartOverdue {
-        /// The member that does not answer.
+        /// The member that does not respond.
         node: NodeId,
     },
     /// The recovery key was replaced.
     RecoveryKeyReplaced {
-        /// The public half of the new key.
+        /// The new public key.
         key: PublicKey,
     },
     /// What a member may do with the records of regions was changed.
@@ -217,7 +217,7 @@ pub enum EventDetail {
         /// Its terms from now on.
         terms: CredentialTerms,
     },
-    /// The credential was revoked because its lifetime is over.
+    /// The credential was revoked because its TTL has expired.
     CredentialExpired,
     /// With [`Event::FeatureEnabled`] for `timing`, which was enabled before: an operator set the
     /// times of the cluster.
@@ -231,8 +231,8 @@ pub enum EventDetail {
     /// With [`Event::Left`] or [`Event::AbsentHostEvicted`]: an ephemeral host has left, was
     /// forgotten, or has lost its name to a new one.
     EphemeralHostGone,
-    /// With [`Event::RestartOverdue`]: the member
-    /// [is cut off](crate::cluster_state::ClusterState::is_cut_off).
+    /// With [`Event::RestartOverdue`]: the member [is
+    /// partitioned](crate::cluster_state::ClusterState::is_cut_off).
     CutOff,
     /// With [`Event::FeatureEnabled`] for `sites`, which was enabled before: an operator chose the
     /// site for the leader of a region.
@@ -404,9 +404,9 @@ impl LogEvent {
         ])
     }
 
-    /// A dormant host is not among the members of a view. So for roles and programs, it leaves and
-    /// joins like any other host that fails. Returns that event, or `None` if they see the event of
-    /// the log.
+    /// A dormant host is not among the members of a view. So for roles and applications, it leaves
+    /// and joins like any other host that fails. Returns that event, or `None` if they see the
+    /// event of the log.
     #[doc(hidden)]
     pub fn change_of_view(&self) -> Option<Event> {
         match self.event_and_detail().ok()? {

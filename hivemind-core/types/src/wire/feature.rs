@@ -33,11 +33,11 @@ pub const MAX_LACKING: usize = 16;
 pub const MAX_FEATURES: usize = 64;
 
 /// The time for which every admitted host must have supported a feature before the cluster enables
-/// it by itself: one day. Until then, the hosts can go back to the older version.
+/// it automatically: one day. Until then, the hosts can downgrade to the older version.
 pub const AUTO_ENABLE_AFTER: Duration = Duration::from_hours(24);
 
-/// A region can continue from the copy of any host, and a recovered cluster takes over the regions
-/// that it does not know.
+/// A region can continue from the replica of any host, and a recovered cluster takes over the
+/// regions that it does not know.
 pub const REGION_COPIES: &str = "region-copies";
 
 /// Regions use their second format, and the rules and requests that came with it.
@@ -51,7 +51,7 @@ pub const RECORDS_3: &str = "records-3";
 /// have an id.
 pub const SESSIONS: &str = "sessions";
 
-/// Credentials can have a lifetime, can be rotated, and can be limited to monitoring.
+/// Credentials can have a TTL, can be rotated, and can be limited to monitoring.
 pub const CREDENTIALS_2: &str = "credentials-2";
 
 /// Sessions, bound entries and the votes in regions outlast a short failure, but ties end with a

@@ -1,4 +1,4 @@
-//! Rights on the records of regions.
+//! Permissions on the records of regions.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// What a credential permits. Each right includes the previous ones.
+/// What a credential permits. Each permission includes the previous ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Right {
     /// Read all data.
@@ -22,7 +22,7 @@ pub enum Right {
 impl Right {
     const ALL: [Right; 3] = [Right::Read, Right::Write, Right::Admin];
 
-    /// The name of the right in settings and messages.
+    /// The name of the permission in settings and messages.
     pub fn name(self) -> &'static str {
         match self {
             Right::Read => "read",
@@ -38,8 +38,8 @@ impl fmt::Display for Right {
     }
 }
 
-/// A right on the streams of regions: `write global/orders`. `*` stands for all regions, or all
-/// streams. A table is a stream too.
+/// A permission on the streams of regions: `write global/orders`. `*` stands for all regions, or
+/// all streams. A table is a stream too.
 ///
 /// With the feature `sessions`, there are two more forms. `write global/kv/shop` is about the key
 /// `shop` and all below it. `register web` permits the registration of this service on any host.
@@ -50,7 +50,7 @@ impl fmt::Display for Right {
 /// table is closed. `register web-*` permits the services with this prefix, and
 /// `register service/*` all services. Unlike `register *`, these permit nothing that concerns a
 /// whole host. `write global/registry/srv/*` is about the instances of all services in the
-/// registry, without locks and web-hooks.
+/// registry, without locks and webhooks.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Grant {
     region: Pattern,
@@ -89,7 +89,7 @@ impl Pattern {
     /// Takes the place of the region in a grant to register a service. No region has this name.
     const REGISTER: &str = ":register";
     /// Precedes the region in a grant to append. The result matches no region, so the grant gives
-    /// none of the other rights.
+    /// none of the other permissions.
     const APPEND: &str = ":append:";
 
     /// Takes the place of the service in a grant for all services. `*` alone includes the whole
@@ -207,7 +207,7 @@ impl<'a> AppendScope<'a> {
 }
 
 impl Grant {
-    /// A right on one stream.
+    /// A permission on one stream.
     pub fn new(right: Right, region: &str, stream: &str) -> Self {
         Grant {
             region: Pattern(region.into()),
@@ -216,12 +216,12 @@ impl Grant {
         }
     }
 
-    /// A right on all streams of all regions.
+    /// A permission on all streams of all regions.
     pub fn on_everything(right: Right) -> Self {
         Grant::new(right, Pattern::ALL, Pattern::ALL)
     }
 
-    /// The same grant with no more than this right.
+    /// The same grant with no more than this permission.
     #[must_use]
     pub fn at_most(&self, right: Right) -> Self {
         Grant {
@@ -401,12 +401,12 @@ impl Grants {
         }
     }
 
-    /// All rights on everything.
+    /// All permissions on everything.
     pub fn everything() -> Self {
         Grants::on_everything(Right::Admin)
     }
 
-    /// A right on all streams of all regions.
+    /// A permission on all streams of all regions.
     pub fn on_everything(right: Right) -> Self {
         Grants(Arc::new([Grant::on_everything(right)]))
     }
@@ -421,7 +421,7 @@ impl Grants {
         self.iter().map(ToString::to_string).collect()
     }
 
-    /// The paths in a table on which a grant includes this right. `*` stands for all keys.
+    /// The paths in a table on which a grant includes this permission. `*` stands for all keys.
     pub fn paths<'a>(
         &'a self,
         right: Right,
@@ -432,7 +432,7 @@ impl Grants {
             .filter_map(move |grant| grant.stream.0.strip_prefix(table)?.strip_prefix('/'))
     }
 
-    /// The grants that include this right on anything in a region.
+    /// The grants that include this permission on anything in a region.
     pub fn in_region<'a>(&'a self, right: Right, region: &str) -> impl Iterator<Item = &'a Grant> {
         self.iter()
             .filter(move |grant| grant.right >= right && grant.region.matches(region))
@@ -456,7 +456,7 @@ impl Grants {
     }
 
     fn append_scopes(&self) -> impl Iterator<Item = AppendScope<'_>> {
-        // `at_most` can take the right away.
+        // `at_most` can take the permission away.
         self.iter()
             .filter(|grant| grant.right >= Right::Write)
             .filter_map(Grant::append_scope)
@@ -505,7 +505,7 @@ impl Grants {
             .then_some(super::feature::SESSIONS)
     }
 
-    /// Whether one of the grants includes a right on a stream.
+    /// Whether one of the grants includes a permission on a stream.
     pub fn allow(&self, right: Right, region: &str, stream: &str) -> bool {
         self.iter().any(|grant| grant.allows(right, region, stream))
     }

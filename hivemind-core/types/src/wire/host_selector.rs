@@ -13,11 +13,11 @@ pub const MAX_DESCRIPTION_BYTES: usize = 32 << 10;
 /// The maximum number of conditions in a [`HostSelector`]. Names without wildcards do not count.
 const MAX_CONDITIONS: usize = 64;
 
-/// The start of the labels that a node sets by itself. A label in a settings file cannot have this
-/// character.
+/// The start of the labels that a node sets automatically. A label in a settings file cannot have
+/// this character.
 pub const BUILT_IN_LABEL: char = '@';
 /// The start of the label with the version of a node. As a label, it also passes older voters, and
-/// ends if the host goes back to their version.
+/// ends if the host downgrades to their version.
 pub const VERSION_LABEL: &str = "@version=";
 /// The start of the label with the zone in which a DNS server has the names of the cluster.
 pub const DNS_ZONE_LABEL: &str = "@dns-zone=";

@@ -126,7 +126,7 @@ pub struct MemberInfo {
     /// [`MAX_FEATURES`](super::feature::MAX_FEATURES). The set also
     /// [declares](FeatureName::declares_location) its site.
     pub features: BTreeSet<FeatureName>,
-    /// Whether an operator took its services out of all answers.
+    /// Whether an operator took its services out of rotation.
     pub is_drained: bool,
     /// Why they did that, if they said so.
     pub drain_reason: Option<Label>,
@@ -234,8 +234,8 @@ pub struct PeerHint {
 /// A node's request to become a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
-    /// A random number for each attempt to join. A repeated request with the same nonce gets the
-    /// same answer.
+    /// A random number for each attempt to join. A retried request with the same nonce gets the
+    /// same response.
     pub nonce: u64,
     /// The name that the node wants to use.
     pub name: NodeName,

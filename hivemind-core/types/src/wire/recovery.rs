@@ -28,7 +28,7 @@ pub struct Recovery {
     /// The addresses at which it listens for peers.
     pub addresses: Vec<SocketAddr>,
     /// The keys of the lost voters, and where they listened. The new generation tells them that it
-    /// began, in case they were only cut off.
+    /// began, in case they were only partitioned.
     pub lost_voters: Vec<(PublicKey, SocketAddr)>,
     /// The certificate of a new CA, if the key of the former one was lost.
     pub new_ca: Option<CertificateBytes>,

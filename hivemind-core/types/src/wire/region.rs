@@ -97,7 +97,7 @@ pub struct RegionInfo {
     pub reported: BTreeSet<NodeId>,
     /// Whether the Raft group has had a leader.
     pub has_started: bool,
-    /// The former Raft group of the region, if an operator recovered the region from the copy of
+    /// The former Raft group of the region, if an operator recovered the region from the replica of
     /// one voter. That voter starts the new one.
     pub recovered_from: Option<GroupId>,
     /// Whether a region was deleted before this one was created. It may have had the same name, so

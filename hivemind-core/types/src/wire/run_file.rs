@@ -67,7 +67,7 @@ impl RunFile {
         self.upload
     }
 
-    /// Its name, without a folder.
+    /// Its name, without a directory.
     pub fn name(&self) -> &str {
         &self.name
     }

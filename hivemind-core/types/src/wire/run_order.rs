@@ -15,8 +15,8 @@ use crate::keys::Signature;
 /// The maximum size of an [`OutputChunk`] in bytes.
 pub const MAX_CHUNK_BYTES: usize = 256 << 10;
 
-/// What a target must do next. It answers each step with its progress, so a voter can repeat a step
-/// at any time.
+/// What a target must do next. It responds to each step with its progress, so a voter can retry a
+/// step at any time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Step {
     /// Take the command or decline it, but do not start it.
@@ -75,20 +75,20 @@ pub struct SignedReport {
     pub signature: Signature,
 }
 
-/// What only a voter can answer, because it knows and reaches all hosts.
+/// A request to which only a voter can respond, because it knows and reaches all hosts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[doc(alias = "request")]
 pub enum RunQuestion {
-    /// The admitted hosts that match. Answered with [`RunResponse::Targets`].
+    /// The admitted hosts that match. The response is [`RunResponse::Targets`].
     Targets(HostSelector),
-    /// The admitted hosts after a name. Answered with [`RunResponse::Hosts`].
+    /// The admitted hosts after a name. The response is [`RunResponse::Hosts`].
     Hosts {
-        /// The last name of the previous answer.
+        /// The last name of the previous response.
         after: Option<NodeName>,
     },
-    /// The targets of a run that are not reachable. Answered with [`RunResponse::Unreachable`].
+    /// The targets of a run that are not reachable. The response is [`RunResponse::Unreachable`].
     Unreachable(RunId),
-    /// A part of the output of a command. Answered with [`RunResponse::Output`].
+    /// A part of the output of a command. The response is [`RunResponse::Output`].
     Output {
         /// The run that has printed the output.
         id: RunId,
@@ -99,7 +99,7 @@ pub enum RunQuestion {
     },
 }
 
-/// The answer to a [`RunQuestion`].
+/// The response to a [`RunQuestion`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RunResponse {
     /// The selected hosts.
@@ -115,7 +115,7 @@ pub enum RunResponse {
     Unreachable(Vec<NodeName>),
     /// A part of the output.
     Output(OutputChunk),
-    /// There is no answer.
+    /// There is no response.
     Failed(QuestionError),
 }
 
@@ -124,7 +124,7 @@ pub enum RunResponse {
 pub struct KnownHost {
     /// The name under which it was admitted.
     pub name: NodeName,
-    /// Whether it is a member that answers.
+    /// Whether it is a member that responds.
     pub is_reachable: bool,
     /// What it last said about itself.
     pub description: HostDescription,
@@ -139,10 +139,10 @@ pub struct OutputChunk {
     pub total: u64,
 }
 
-/// Why a [`RunQuestion`] has no answer.
+/// Why a [`RunQuestion`] has no response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum QuestionError {
-    /// No voter, or not the target, answered in time.
+    /// No voter, or not the target, responded in time.
     #[error(
         "no answer in time; `hivemind status` shows whether the voters answer, and `hivemind members` whether the host does"
     )]

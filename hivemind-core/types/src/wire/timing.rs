@@ -17,8 +17,7 @@ const RETURN_TIME: Duration = Duration::from_millis(2_500);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Timing {
-    /// After about this time, the host is down, and leaves all answers. 1.5 s to 5 min; default 2.5
-    /// s.
+    /// After about this time, the host is down, and leaves rotation. 1.5 s to 5 min; default 2.5 s.
     pub down_after: Duration,
     /// After this time, its sessions and bound entries end. Longer than `down_after`; default 15 s.
     pub release_after: Duration,

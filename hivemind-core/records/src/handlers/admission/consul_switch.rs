@@ -1,6 +1,6 @@
 //! Reserves the decision about the switch from Consul for operators.
 //!
-//! Hosts open and close Consul's ports by that decision. A program with `write */*` must not change
+//! Hosts open and close Consul's ports by that decision. A client with `write */*` must not change
 //! it.
 
 use hivemind_types::wire::region::RegionName;

@@ -1,5 +1,5 @@
-//! What the leader checks before it appends a command: the rights of its sender, and the capacity
-//! in the region.
+//! What the leader checks before it appends a command: the permissions of its sender, and the
+//! capacity in the region.
 
 mod admin_keys;
 pub(super) mod audit;
@@ -95,7 +95,7 @@ impl<'a> Admission<'a> {
         step.request().check_sender(self.access).map_err(denied)?;
         let is_repeated = || self.data.receipts.result_of(step).is_some();
         match self.admit(operation) {
-            // A repetition needs no capacity.
+            // A retry needs no capacity.
             Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if is_repeated() => Ok(()),
             Ok(()) if self.data.receipts.is_full() && !operation.is_renewal() && !is_repeated() => {
                 Err(GroupOutcome::Busy)
@@ -187,7 +187,7 @@ impl<'a> Admission<'a> {
             } => {
                 check_name(stream)?;
                 check_author(author, stream.as_str(), access)?;
-                // A repeated batch must get its first result.
+                // A retried batch must get its first result.
                 if batch.is_some_and(|batch| self.data.batches.get(batch).is_some()) {
                     return Ok(());
                 }
@@ -395,8 +395,8 @@ impl<'a> Admission<'a> {
                 {
                     return Err(GroupOutcome::Invalid);
                 }
-                // Each chunk needs the rights and the capacity of the whole event, so a refusal
-                // comes before the bytes cross.
+                // Each chunk needs the permissions and the capacity of the whole event, so a
+                // refusal comes before the bytes cross.
                 let mut batch = batch.clone();
                 batch.events[0].body = vec![0; piece.size as usize].into();
                 self.admit(&Operation::WriteQueued { batch })

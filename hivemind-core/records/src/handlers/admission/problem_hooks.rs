@@ -1,6 +1,6 @@
-//! Reserves the web-hooks for problems for admins.
+//! Reserves the webhooks for problems for admins.
 //!
-//! Many programs may write to the registry, for example for their locks. They must not redirect or
+//! Many clients may write to the registry, for example for their locks. They must not redirect or
 //! silence the reports of problems.
 
 use hivemind_types::wire::grants::Right;
@@ -13,7 +13,7 @@ use crate::request::transaction::Step;
 use crate::request::{Operation, Refusal};
 use crate::stream::map::StreamMap;
 
-/// The keys of the web-hooks for problems start with this, in the registry.
+/// The keys of the webhooks for problems start with this, in the registry.
 pub const PROBLEM_HOOK_KEYS: &str = "problems/web-hooks/";
 /// The names of their consumers, which have their secrets, start with this.
 pub const PROBLEM_HOOK_CONSUMERS: &str = "web-hook-problems-";

@@ -4,7 +4,7 @@ use crate::model::{ALL_KEYS, REGISTRY, StreamName, marked_path};
 use crate::request::transaction::{Step, Transaction};
 use crate::request::{Operation, Prohibition, Refusal};
 
-/// What the tool of version 0.1.1 and Consul's port make of a mark, because they escape its empty
+/// What the CLI of version 0.1.1 and Consul's port make of a mark, because they escape its empty
 /// part.
 const ESCAPED_MARK: &str = ".protected/∅/";
 
@@ -79,7 +79,7 @@ pub(crate) fn check_marks(operation: &Operation) -> Result<(), Refusal> {
         Operation::Transact { transaction, .. } => {
             transaction.steps.iter().try_for_each(|(key, step)| {
                 let may_end = match step {
-                    // A transaction of this one step is what the tool sends for `--off`.
+                    // A transaction of this one step is what the CLI sends for `--off`.
                     Step::Delete(_) => transaction.steps.len() > 1,
                     Step::Acquire(..) => true,
                     // A deletion by prefix passes over the marks.
@@ -108,7 +108,7 @@ fn check_mark(table: &StreamName, key: &str, may_end: bool) -> Result<(), Refusa
         ));
     }
     if may_end {
-        // The message has a command of the tool.
+        // The message has a command of the CLI.
         let path = if path == ALL_KEYS { "--all" } else { path };
         return Err(Prohibition::EndOfPathProtection { path: path.into() }.into());
     }

@@ -1,4 +1,4 @@
-//! Checks the right of a command on the stream that it changes.
+//! Checks that a command has permission on the stream that it changes.
 
 use crate::handlers::host_events;
 use crate::model::{DEFAULT_TABLE, NewRecord, REGISTRY, SESSIONS_TABLE, StreamConfig, StreamName};
@@ -55,7 +55,7 @@ pub(crate) fn check_stream_access(
 /// The records of an operation that adds them to a log, and has no other effect.
 fn appended_records<'a>(streams: &StreamMap, operation: &'a Operation) -> Option<&'a [NewRecord]> {
     // All senders share the ids of batches. So a sender could take the id of another's write, which
-    // would then count as a repetition.
+    // would then count as a retry.
     let Operation::Write {
         stream,
         records,

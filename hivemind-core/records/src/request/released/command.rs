@@ -41,8 +41,8 @@ pub enum RegionCommand {
         /// recognized.
         batch: Option<u128>,
     },
-    /// Gives a record of a table a new lifetime. Its revision stays the same, and watchers do not
-    /// see it.
+    /// Gives a record of a table a new TTL. Its revision stays the same, and watchers do not see
+    /// it.
     Renew {
         /// The stream.
         stream: StreamName,
@@ -50,7 +50,7 @@ pub enum RegionCommand {
         subject: Subject,
         /// The revision of the record. If the subject has another one now, the command is refused.
         revision: Revision,
-        /// The lifetime from now on, in milliseconds.
+        /// The TTL from now on, in milliseconds.
         lifetime_ms: u64,
     },
     /// Creates a consumer, or changes its settings.
@@ -86,11 +86,11 @@ pub enum RegionCommand {
         /// The maximum number of new records. 0 to only settle some.
         max: u16,
     },
-    /// Removes what has reached its age or lifetime, and delivers again what was not settled in
-    /// time. The leader proposes it.
+    /// Removes what has reached its age or TTL, and delivers again what was not settled in time.
+    /// The leader proposes it.
     Expire,
     /// A new leader proposes this first, and again after its wall clock has jumped ahead. The time
-    /// since the last command does not count for lifetimes and for the timeouts of consumers.
+    /// since the last command does not count for TTLs and for the timeouts of consumers.
     BeginTerm,
     /// Changes the runs.
     Runs(RunCommand),

@@ -48,7 +48,7 @@ pub enum RegionError {
     },
     /// Only tables can do this.
     NotATable {
-        /// Lifetimes, or deletions.
+        /// TTLs, or deletions.
         what: String,
     },
     /// A limit is reached.
@@ -74,7 +74,7 @@ pub enum RegionError {
         /// The limit.
         limit: u64,
     },
-    /// A deletion has a body or a lifetime.
+    /// A deletion has a body or a TTL.
     InvalidDeletion,
     /// The batch has no records.
     Empty,

@@ -1,8 +1,8 @@
 //! The commands and queries that were added after the first release, and their encoding.
 //!
-//! Released programs match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot get
-//! variants. A later request begins with a byte that is not the number of a variant. All need the
-//! feature [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier
+//! Released applications match [`RegionCommand`] and [`RegionQuery`] exhaustively, so these cannot
+//! get variants. A later request begins with a byte that is not the number of a variant. All need
+//! the feature [`RECORDS_2`](hivemind_types::wire::feature::RECORDS_2), so a voter of an earlier
 //! version never sees one.
 
 use std::sync::Arc;
@@ -70,7 +70,7 @@ pub enum LaterCommand {
         revisions: Vec<Revision>,
     },
     /// A [`RegionCommand::Fetch`] whose result also has the records. It delivers only as many as
-    /// fit in one answer.
+    /// fit in one response.
     WithRecords(RegionCommand),
     /// The region uses the rules and the format of the feature `sessions` from now on. The leader
     /// proposes it. The next two need it.
@@ -84,7 +84,7 @@ pub enum LaterCommand {
     /// proposes it. The next ones need it.
     BeginPacing,
     /// Deletes a key, and removes its former values from the history and from the disks. Needs the
-    /// right `admin`.
+    /// `admin` permission.
     ///
     /// The result is [`RegionResult::Done`] if no value was left. Otherwise it is
     /// [`RegionResult::Written`], with the number of values that it has removed. A key can have
@@ -101,8 +101,8 @@ pub enum LaterCommand {
     /// proposes it.
     MarkLost(Vec<(StreamName, RevisionSet)>),
     /// Takes lost records from a backup, and ignores others. The result is
-    /// [`RegionResult::Written`] with their number. Needs the right `admin`, and the answer of
-    /// every voter.
+    /// [`RegionResult::Written`] with their number. Needs the `admin` permission, and the response
+    /// of every voter.
     RestoreLost {
         /// The stream that has lost them.
         stream: StreamName,
@@ -120,7 +120,7 @@ pub enum LaterCommand {
     /// Like [`LaterCommand::Session`]. A new session belongs to the credential of the request.
     OwnedSession(SessionCommand, Arc<str>, CredentialTie),
     /// Closes the records of a log to all but the credentials that name it, or opens them again.
-    /// Needs the right `admin`.
+    /// Needs the `admin` permission.
     ProtectLog {
         /// The log. Only `events` need not exist yet.
         stream: StreamName,
@@ -132,14 +132,14 @@ pub enum LaterCommand {
     Once {
         /// Its place in a request.
         step: RequestStep,
-        /// The answer to the request, if it is known already and has no values. It is saved unless
-        /// the command is refused.
+        /// The response to the request, if it is known already and has no values. It is saved
+        /// unless the command is refused.
         answer: Option<Bytes>,
         /// Any other encoded command.
         command: Bytes,
     },
-    /// Saves the answer to a request. The result is [`RegionResult::Written`], with the number 0 if
-    /// the request has an answer already.
+    /// Saves the response to a request. The result is [`RegionResult::Written`], with the number 0
+    /// if the request has a response already.
     SaveAnswer {
         /// The request that has got it.
         request: RequestKey,
@@ -180,67 +180,67 @@ pub(crate) struct ResultWithRecords {
 #[non_exhaustive]
 pub enum LaterQuery {
     /// Asks [`RegionQuery::Newest`] about a table as it was. If the history does not reach back
-    /// that far, the answer has a gap and no records.
+    /// that far, the response has a gap and no records.
     At {
         /// The revision of the state.
         revision: Revision,
         /// The query.
         query: RegionQuery,
     },
-    /// The number of former versions of each key that a table keeps. Answered with
+    /// The number of former versions of each key that a table keeps. The response is
     /// [`LaterAnswer::Versions`].
     Versions {
         /// The table.
         stream: StreamName,
     },
-    /// The last changes in all tables that the sender may read. Answered with
+    /// The last changes in all tables that the sender may read. The response is
     /// [`LaterAnswer::Changes`].
     Changes(ChangeQuery),
-    /// The keys and folders that start with a text. Answered with [`LaterAnswer::Folder`].
+    /// The keys and directories that start with a text. The response is [`LaterAnswer::Folder`].
     Folder {
         /// The table.
         stream: StreamName,
-        /// The folder with its final slash, and perhaps the beginning of a name.
+        /// The directory with its final slash, and perhaps the beginning of a name.
         prefix: String,
         /// [`Folder::next`] of the last page, or empty.
         after: String,
         /// The maximum number of names, up to 1,000.
         limit: u32,
     },
-    /// How many records a stream got in some intervals. Answered with [`LaterAnswer::Written`].
+    /// How many records a stream got in some intervals. The response is [`LaterAnswer::Written`].
     Written {
         /// The log or table.
         stream: StreamName,
         /// The ends of up to 120 intervals, after the start of the first one.
         times: Vec<Timestamp>,
     },
-    /// Keys with their attributes. Answered with [`LaterAnswer::Entries`].
+    /// Keys with their attributes. The response is [`LaterAnswer::Entries`].
     Entries(EntryQuery),
-    /// Runs a transaction that only reads. Answered with [`LaterAnswer::Outcome`].
+    /// Runs a transaction that only reads. The response is [`LaterAnswer::Outcome`].
     Transact(Transaction),
-    /// The records that no voter can read. Answered with [`LaterAnswer::Losses`]. Needs the feature
-    /// `records-3`.
+    /// The records that no voter can read. The response is [`LaterAnswer::Losses`]. Needs the
+    /// feature `records-3`.
     Losses,
-    /// What [`LaterCommand::SaveAnswer`] has saved. Answered with [`LaterAnswer::SavedAnswer`]. It
-    /// and the next ones need `records-3`.
+    /// What [`LaterCommand::SaveAnswer`] has saved. The response is [`LaterAnswer::SavedAnswer`].
+    /// It and the next ones need `records-3`.
     SavedAnswer(RequestKey),
-    /// Whether a log is protected. Answered with [`LaterAnswer::IsProtected`].
+    /// Whether a log is protected. The response is [`LaterAnswer::IsProtected`].
     IsProtected(StreamName),
     /// The newest event of a subject that begins with the name of the asking host. It needs no
-    /// grant. Answered with [`LaterAnswer::OwnEvent`].
+    /// grant. The response is [`LaterAnswer::OwnEvent`].
     OwnEvent(Subject),
-    /// What hosts have reported about their queues. Answered with [`LaterAnswer::Queues`]. It and
+    /// What hosts have reported about their queues. The response is [`LaterAnswer::Queues`]. It and
     /// the next ones need the feature `sites`.
     Queues,
     /// The revision that divides the records of a stream by their arrival before or after a time.
-    /// Answered with [`LaterAnswer::Revision`].
+    /// The response is [`LaterAnswer::Revision`].
     RevisionBefore(StreamName, Timestamp),
-    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. Answered with
+    /// Up to 1,000 sessions that are tied to the asking host. It needs no grant. The response is
     /// [`LaterAnswer::OwnSessions`].
     OwnSessions,
 }
 
-/// The answer to a [`LaterQuery`].
+/// The response to a [`LaterQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum LaterAnswer {
@@ -292,8 +292,8 @@ pub(crate) fn mark_as_repeated(result: &[u8]) -> Vec<u8> {
     [&[REPEATED_MARKER], result].concat()
 }
 
-/// If a [`LaterCommand::Once`] was a repetition, returns the first result. Otherwise `result` is
-/// the plain result of its command.
+/// If a [`LaterCommand::Once`] was a retry, returns the first result. Otherwise `result` is the
+/// plain result of its command.
 pub fn first_result(result: &[u8]) -> Option<&[u8]> {
     result.strip_prefix(&[REPEATED_MARKER])
 }

@@ -1,9 +1,9 @@
 //! The types and bytes that releases up to 0.1.2 have for requests, replies and refusals. None of
 //! them ever changes or grows.
 //!
-//! Programs match the enums of the first release exhaustively. So later releases added
-//! [further enums](later) behind a marker byte, and disguised further refusals. This module
-//! converts all of them to and from the open enums on which the inside works.
+//! Applications match the enums of the first release exhaustively. So later releases added [further
+//! enums](later) behind a marker byte, and disguised further refusals. This module converts all of
+//! them to and from the open enums on which the inside works.
 
 pub(crate) mod command;
 pub(crate) mod error;

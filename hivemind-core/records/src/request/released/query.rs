@@ -1,4 +1,4 @@
-//! The queries of the first release, and their answers.
+//! The queries of the first release, and their responses.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::request::runs::{RunAnswer, RunQuery};
 /// A query about a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegionQuery {
-    /// The newest record of each selected subject, in the order of the subjects. Answered with
+    /// The newest record of each selected subject, in the order of the subjects. The response is
     /// [`RegionAnswer::Records`].
     Newest {
         /// The stream.
@@ -29,7 +29,7 @@ pub enum RegionQuery {
         /// The maximum number of records.
         limit: u32,
     },
-    /// Records in the order of their revisions. Answered with [`RegionAnswer::Records`].
+    /// Records in the order of their revisions. The response is [`RegionAnswer::Records`].
     Records {
         /// The stream.
         stream: StreamName,
@@ -43,7 +43,7 @@ pub enum RegionQuery {
         /// also waits for the stream itself.
         wait: bool,
     },
-    /// Records by their revisions. The answer leaves out those that do not exist any more, and
+    /// Records by their revisions. The response leaves out those that do not exist any more, and
     /// those that do not fit.
     Exact {
         /// The stream.
@@ -51,23 +51,23 @@ pub enum RegionQuery {
         /// The revisions.
         revisions: Vec<Revision>,
     },
-    /// Waits until a consumer has records for a reader. Answered with [`RegionAnswer::Ready`].
+    /// Waits until a consumer has records for a reader. The response is [`RegionAnswer::Ready`].
     ConsumerReady {
         /// The stream.
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
-        /// The scan of the last answer.
+        /// The scan of the last response.
         scan: ConsumerScan,
     },
-    /// All streams. Answered with [`RegionAnswer::Streams`].
+    /// All streams. The response is [`RegionAnswer::Streams`].
     Streams,
-    /// The consumers of a stream. Answered with [`RegionAnswer::Consumers`].
+    /// The consumers of a stream. The response is [`RegionAnswer::Consumers`].
     Consumers {
         /// The stream.
         stream: StreamName,
     },
-    /// The last records that a consumer could not process. Answered with
+    /// The last records that a consumer could not process. The response is
     /// [`RegionAnswer::FailedRecords`].
     FailedRecords {
         /// The stream.
@@ -75,15 +75,15 @@ pub enum RegionQuery {
         /// The consumer.
         consumer: StreamName,
     },
-    /// The secret that the readers of a consumer need. Answered with
-    /// [`RegionAnswer::ReaderSecret`]. Needs the right `write`.
+    /// The secret that the readers of a consumer need. The response is
+    /// [`RegionAnswer::ReaderSecret`]. Needs the `write` permission.
     ReaderSecret {
         /// The stream.
         stream: StreamName,
         /// The consumer.
         consumer: StreamName,
     },
-    /// A query about runs. Answered with [`RegionAnswer::Runs`].
+    /// A query about runs. The response is [`RegionAnswer::Runs`].
     Runs(RunQuery),
 }
 
@@ -99,17 +99,17 @@ impl RegionQuery {
     }
 }
 
-/// The answer to a [`RegionQuery`].
+/// The response to a [`RegionQuery`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RegionAnswer {
     /// Records.
     Records {
         /// The records.
         records: Vec<Arc<Record>>,
-        /// The answer contains everything that the query selects up to this revision.
+        /// The response contains everything that the query selects up to this revision.
         through: Revision,
         /// The limits of the stream have removed records that the reader may not have seen, or a
-        /// recovery has undone some that it has seen. The answer continues with the oldest ones
+        /// recovery has undone some that it has seen. The response continues with the oldest ones
         /// that exist. In a table, old deletions may be missing: read the newest records with
         /// [`RegionQuery::Newest`], and forget all others.
         has_gap: bool,
@@ -124,8 +124,8 @@ pub enum RegionAnswer {
         /// For the next query.
         scan: ConsumerScan,
         /// The first of these records, if all earlier ones are settled. A reader may start to
-        /// process it before it fetches it, if a repetition does no harm: another reader may get
-        /// the same record.
+        /// process it before it fetches it, if processing it twice does no harm: another reader may
+        /// get the same record.
         next: Option<(Revision, Subject)>,
         /// Whether the consumer has ever had a gap.
         had_gap: bool,
@@ -140,14 +140,14 @@ pub enum RegionAnswer {
     ReaderSecret(Option<ReaderSecret>),
     /// The query is invalid.
     Refused(RegionError),
-    /// The answer about runs.
+    /// The response to a query about runs.
     Runs(RunAnswer),
     /// The search has reached its limit without a match. Ask this query next.
     Continue {
         /// The query for the remaining records.
         query: Box<RegionQuery>,
         /// The searched part of a [`RegionQuery::Newest`] had no match at this revision. The final
-        /// answer is complete only up to it.
+        /// response is complete only up to it.
         through: Option<Revision>,
     },
 }

@@ -65,7 +65,7 @@ pub fn to_result(reply: Result<Reply, Refusal>) -> Option<(RegionResult, Vec<Arc
     })
 }
 
-/// Converts the answer to a query of the first release.
+/// Converts the response to a query of the first release.
 pub fn from_answer(answer: RegionAnswer) -> Result<Reply, Refusal> {
     Ok(match answer {
         RegionAnswer::Records {
@@ -142,7 +142,7 @@ pub fn to_answer(reply: Result<Reply, Refusal>) -> Option<RegionAnswer> {
     })
 }
 
-/// Converts the answer to a later query.
+/// Converts the response to a later query.
 pub fn from_later_answer(answer: LaterAnswer) -> Result<Reply, Refusal> {
     Ok(match answer {
         LaterAnswer::Answer(answer) => from_answer(answer)?,

@@ -28,7 +28,7 @@ const MAX_OPEN_RUNS: usize = 1_000;
 const MAX_BYTES: u64 = 32 << 20;
 /// The number of runs that are recognized if they are sent again.
 const MAX_REMEMBERED_RUNS: usize = 100_000;
-/// The maximum number of targets in an answer.
+/// The maximum number of targets in a response.
 const MAX_ANSWERED_TARGETS: usize = 2_000;
 /// The size above which a list gets no further runs, in bytes.
 const MAX_LIST_BYTES: usize = 1 << 20;
@@ -382,7 +382,7 @@ impl RunTable {
         }
     }
 
-    /// Answers a query. `None`: it must wait for a change.
+    /// Responds to a query. `None`: it must wait for a change.
     pub(crate) fn answer(
         &self,
         query: &RunQuery,

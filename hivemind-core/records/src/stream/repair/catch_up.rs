@@ -31,7 +31,7 @@ pub(crate) struct RemovalPage {
     pub(crate) next: Option<Revision>,
 }
 
-/// The ends of lifetimes.
+/// The ends of TTLs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct EndPage {
     ends: Vec<(Revision, Timestamp)>,
@@ -162,7 +162,7 @@ impl Stream {
 /// The side that has the older state. Only its maps and [`Stream::last`] are valid until
 /// [`Stream::take_maps`].
 impl Stream {
-    /// Lifetimes change in place, so all come from the newer state.
+    /// TTLs change in place, so all come from the newer state.
     pub(crate) fn begin_catch_up(&mut self, newer: &Stream) {
         self.keys = None;
         self.records.distrusted = RevisionSet::default();

@@ -51,7 +51,7 @@ impl Stream {
                     .next()
                     .transpose()
                     .map(|next| next.filter(|(revision, _)| range.contains(revision)));
-                // The lifetimes are apart from the records, so a damaged one keeps no record back.
+                // The TTLs are apart from the records, so a damaged one keeps no record back.
                 let load = |(_, record): (_, StoredRecord)| {
                     Ok((record.clone().load(None)?, record.attributes))
                 };

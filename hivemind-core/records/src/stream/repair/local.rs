@@ -160,7 +160,7 @@ impl Stream {
             .unwrap_or_default()
     }
 
-    /// Whether one of the two maps of lifetimes can still read each end.
+    /// Whether one of the two maps of TTLs can still read each end.
     #[cfg(any(test, feature = "testing"))]
     pub(crate) fn has_intact_lifetimes(&self) -> bool {
         let intact: BTreeSet<Revision> = self

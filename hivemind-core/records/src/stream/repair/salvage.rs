@@ -85,7 +85,7 @@ impl Stream {
                 .expect("the index has listed the key");
             let is_lock =
                 entry.attributes.holder.is_some() || self.lifetimes.end_of(revision)?.is_some();
-            // Without the key, another program could take a lock that is in use, or read protected
+            // Without the key, another client could take a lock that is in use, or read protected
             // keys.
             if is_lock || key.as_str().starts_with(PROTECTED) || placeholder.is_some() {
                 self.keep_without_value(
@@ -115,7 +115,7 @@ impl Stream {
         self.remove_versions(&removed)
     }
 
-    /// Gives a lost record another body. Its revision, holder and lifetime stay.
+    /// Gives a lost record another body. Its revision, holder and TTL stay.
     fn keep_without_value(
         &mut self,
         subject: Subject,
