@@ -1,7 +1,5 @@
 //! Shared code of the benchmarks: real daemons to measure, resource usage, and output.
 
-pub mod daemon_host;
 pub mod measurement_output;
 pub mod process_usage;
-
-pub mod web_hooks;
+pub mod voters;

@@ -1,30 +1,8 @@
 //! Prints measurements: a line of text and a line of JSON for each.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
 use serde_json::json;
-
-/// Returns the path of a program that was built with the same profile as this one.
-///
-/// # Errors
-/// The program was not built. The message shows the command that builds it.
-pub fn program_path(name: &str, package: &str) -> Result<PathBuf> {
-    let mut folder = std::env::current_exe()?;
-    folder.pop();
-    // Cargo keeps tests one level below the programs.
-    if folder.ends_with("deps") {
-        folder.pop();
-    }
-    let path = folder.join(name);
-    ensure!(
-        path.exists(),
-        "{} is missing; build it: cargo build --release -p {package}",
-        path.display()
-    );
-    Ok(path)
-}
 
 /// Prints the median, the 99th percentile and the maximum of some durations. Sorts `times`, which
 /// must not be empty.

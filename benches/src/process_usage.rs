@@ -12,22 +12,10 @@ const TICKS_PER_SECOND: f64 = 100.0;
 /// # Errors
 /// The process does not run.
 pub fn resident_mb(pid: u32) -> Result<f64> {
-    megabytes(pid, "VmRSS:")
-}
-
-/// Returns the highest resident memory of a process so far, in MB.
-///
-/// # Errors
-/// The process does not run.
-pub fn peak_mb(pid: u32) -> Result<f64> {
-    megabytes(pid, "VmHWM:")
-}
-
-fn megabytes(pid: u32, field: &str) -> Result<f64> {
     let text = fs::read_to_string(format!("/proc/{pid}/status"))?;
     let line = text
         .lines()
-        .find_map(|line| line.strip_prefix(field))
+        .find_map(|line| line.strip_prefix("VmRSS:"))
         .context("no memory in its status")?;
     Ok(line.trim().trim_end_matches(" kB").parse::<f64>()? * 1024.0 / 1e6)
 }

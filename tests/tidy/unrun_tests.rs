@@ -28,16 +28,19 @@ fn test_binaries_with_the_wrong_feature(files: &[File]) -> Vec<Finding> {
     findings
 }
 
-/// The tests of the benchmarks share their binaries with other code, so they name the feature
-/// themselves. No other source does.
-fn sources_with_the_wrong_feature(files: &[File]) -> Vec<Finding> {
-    let is_wrong = |file: &&File| {
-        let is_left_out = file.path.starts_with("benches/src/") && file.text.contains("#[test]");
-        file.is_rust() && is_left_out != file.text.contains(&format!("feature = {FEATURE}"))
-    };
-    let why = "only the tests of the benchmarks depend on the feature, and all of them";
-    let wrong = files.iter().filter(is_wrong);
-    wrong.map(|file| file.finding(None, why)).collect()
+/// No part of `./test` runs a test in `benches`, and only manifests may name the feature.
+fn tests_that_a_source_file_hides(files: &[File]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for file in files.iter().filter(|file| file.is_rust()) {
+        let has_test = file.text.contains("#[test]") || file.text.contains("#[tokio::test");
+        if file.path.starts_with("benches/") && has_test {
+            findings.push(file.finding(None, "nothing runs a test here; move it to `tests`"));
+        }
+        if file.text.contains(&format!("feature = {FEATURE}")) {
+            findings.push(file.finding(None, "require the feature in the manifest instead"));
+        }
+    }
+    findings
 }
 
 /// pytest runs a file if `./test` names it, or if it is called `test_*.py` and `./test` names its
@@ -80,14 +83,14 @@ fn no_test_binary_vanishes_behind_a_feature() {
 }
 
 #[test]
-fn no_test_in_a_source_file_vanishes_behind_a_feature() {
+fn no_test_vanishes_in_the_benchmarks_or_behind_a_feature() {
     let gated = format!("#[cfg(feature = {FEATURE})]\n#[test]\nfn a() {{}}");
     assert_rule_detects(
-        sources_with_the_wrong_feature,
+        tests_that_a_source_file_hides,
         &[("a/src/lib.rs", &gated), ("benches/src/a.rs", "#[test]")],
-        &[("benches/src/a.rs", &gated), ("a/src/lib.rs", "#[test]")],
+        &[("benches/src/a.rs", ""), ("a/src/lib.rs", "#[test]")],
     );
-    assert_no_findings(sources_with_the_wrong_feature);
+    assert_no_findings(tests_that_a_source_file_hides);
 }
 
 #[test]

@@ -13,7 +13,7 @@ use crate::Server;
 #[derive(Default)]
 pub(crate) struct Activity {
     pub(crate) seconds: f64,
-    /// The UDP packets that all programs in this network namespace have sent.
+    /// The UDP packets that all processes in this network namespace have sent.
     pub(crate) packets: f64,
     /// The voluntary context switches of all threads of the servers.
     pub(crate) wake_ups: f64,

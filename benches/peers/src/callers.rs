@@ -19,7 +19,7 @@ use crate::{BODY, jetstream, warm_up};
 const KEYS: u64 = 1_000;
 /// Further requests wait in the client, and that time counts.
 const MAX_IN_FLIGHT: usize = 192;
-/// A request has failed if it has no answer this long after the end of its turn.
+/// A request has failed if it has no response this long after the end of its turn.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -98,7 +98,7 @@ pub(crate) async fn append(client: Context, stream: &str, number: u64, count: u6
 }
 
 /// One reader of a durable consumer gets all messages, and acknowledges each. It waits only for the
-/// answer to the last one.
+/// response to the last one.
 async fn consume(servers: &[Server]) -> Result<Reading> {
     let (client, stream) = create_stream("consumed", first_port(false)).await?;
     for number in 0..CONSUMED / 1_000 {

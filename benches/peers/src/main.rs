@@ -19,8 +19,8 @@
 //! | `watch` | the time from a put to the last of 100 watchers, against etcd |
 //! | `fill` | 100,000 keys: memory, and the time from the restart of all servers to the first put, against etcd |
 //!
-//! Without rows, it runs all. `HIVEMIND_PROGRAMS` can name a folder with other programs than those
-//! in `target/release`.
+//! Without rows, it runs all. `HIVEMIND_PROGRAMS` can name a directory with other binaries than
+//! those in `target/release`.
 //!
 //! | option | meaning | default |
 //! |---|---|---|
@@ -31,10 +31,10 @@
 //! | `--operations NAME,…` | its operations | put,get,append |
 //! | `--in-flight N,…` | the callers of `rates` | 1,16,64,256 |
 //! | `--peers NAME,…` | the other systems, or `none` | etcd,jetstream-synced,jetstream |
-//! | `--released FOLDER` | adds the programs of an earlier version, which `benches/build-released` builds | |
+//! | `--released FOLDER` | adds the binaries of an earlier version, which `benches/build-released` builds | |
 //!
 //! The systems take turns in each row, so that a busy machine slows all of them. Values have 256
-//! bytes. In `rates`, each client waits for its last answer. JetStream by default acknowledges a
+//! bytes. In `rates`, each client waits for its last response. JetStream by default acknowledges a
 //! message before it is synced to disk. It also runs with `sync_interval: always`. etcd and
 //! hivemind sync first.
 
@@ -148,7 +148,7 @@ async fn main() -> Result<()> {
     let options = Options::read()?;
     let has_rates = RATE_ROWS.iter().any(|row| options.has_row(row));
     if has_rates {
-        // A missing program must not show only after the long rows.
+        // A missing binary must not show only after the long rows.
         options.regions()?;
     }
     if quiet::ROWS.iter().any(|row| options.has_row(row)) {

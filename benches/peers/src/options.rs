@@ -35,7 +35,7 @@ pub(crate) struct Options {
     pub(crate) in_flight: Vec<usize>,
     pub(crate) operations: Vec<&'static str>,
     pub(crate) peers: Vec<&'static str>,
-    /// The folder with the daemon and the tool.
+    /// The directory with the daemon and the CLI.
     pub(crate) programs: PathBuf,
     pub(crate) released: Option<PathBuf>,
 }
@@ -88,7 +88,7 @@ impl Options {
                 .any(|wanted| wanted == row || (wanted == "rates" && RATE_ROWS.contains(&row)))
     }
 
-    /// The path of the program `regions`. A release does not include it.
+    /// The path of the binary `regions`. A release does not include it.
     pub(crate) fn regions(&self) -> Result<PathBuf> {
         let places = [
             self.programs.join("regions"),

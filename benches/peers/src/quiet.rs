@@ -1,4 +1,4 @@
-//! The rows about a quiet cluster: `idle`, `lone`, `delay` and `failover`. Today's programs take
+//! The rows about a quiet cluster: `idle`, `lone`, `delay` and `failover`. Today's binaries take
 //! turns with the released ones.
 
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! The rows of hivemind, which the program `regions` measures.
+//! The rows of hivemind, which the binary `regions` measures.
 
 use std::io::{BufRead as _, BufReader, Lines, Write as _};
 use std::path::Path;
@@ -44,7 +44,7 @@ impl Regions {
             match self
                 .output
                 .next()
-                .context("the program `regions` has failed")??
+                .context("the binary `regions` has failed")??
             {
                 line if line.is_empty() => break,
                 line if line.starts_with('{') => {

@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::http::HttpClient;
 use crate::{Server, run, start};
 
-/// The first ports for HTTP, of today's programs and of the released ones. Those for peers are 10
+/// The first ports for HTTP, of today's binaries and of the released ones. Those for peers are 10
 /// higher.
 pub(crate) const PORT: u16 = 12_400;
 pub(crate) const RELEASED_PORT: u16 = 12_405;
@@ -93,7 +93,7 @@ impl Voters {
         )
     }
 
-    /// Whether the control plane and the region have a current copy on each daemon.
+    /// Whether the control plane and the region have a current replica on each daemon.
     async fn is_healthy(&self, asked: usize) -> Result<bool> {
         let body = HttpClient::new(self.ports[asked])
             .request("GET /api/v1/voters", "", &[])
@@ -107,7 +107,7 @@ impl Voters {
                 .filter(|copy| copy["state"] == "current")
                 .count()
         };
-        // Until the third daemon runs, it is enough that the cluster answers.
+        // Until the third daemon runs, it is enough that the cluster responds.
         let expected = if self.servers.len() == 3 { 3 } else { 1 };
         Ok(answer["groups"]
             .as_array()

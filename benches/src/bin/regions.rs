@@ -33,19 +33,20 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use hivemind_benches::daemon_host::{Host, Programs, start_voters};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
+use hivemind_benches::voters::start_voters;
 use hivemind_node::client::{
     ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
     RegionClient, RegionCommand, Settlement, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::{JoinToken, Node, NodeName};
+use hivemind_test_support::daemon_host::{Host, Programs};
 use serde_json::json;
 use tokio::task::JoinSet;
 
 const USAGE: &str = "usage: regions [put|http-put|keyed-put|append|batch|hosts|mixed|consume|get|watch|join|fill]… [--seconds N] [--warm-up WRITES] [--in-flight N,…] [--http] [--turns]";
-/// After a read, the client has a copy of the table, which makes puts slower. So reads come late.
+/// After a read, the client has a cache of the table, which slows down puts. So reads come late.
 const ROWS: [&str; 12] = [
     "put",
     "http-put",
@@ -423,7 +424,7 @@ impl<'a> Meter<'a> {
     fn start(hosts: &'a [Host]) -> Result<Self> {
         let servers = hosts
             .iter()
-            .map(Host::processor_seconds)
+            .map(|host| process_usage::processor_seconds(host.pid()?))
             .sum::<Result<f64>>()?;
         Ok(Meter {
             hosts,
@@ -445,7 +446,7 @@ impl<'a> Meter<'a> {
         let memory = self
             .hosts
             .iter()
-            .map(Host::resident_mb)
+            .map(|host| process_usage::resident_mb(host.pid()?))
             .sum::<Result<f64>>()?
             / self.hosts.len() as f64;
         println!(
@@ -601,7 +602,7 @@ async fn fill(hosts: &mut [Host], client: &RegionClient) -> Result<()> {
     tokio::time::sleep(Duration::from_secs(10)).await;
     let mut memory = hosts
         .iter()
-        .map(Host::resident_mb)
+        .map(|host| process_usage::resident_mb(host.pid()?))
         .collect::<Result<Vec<f64>>>()?;
     print_readings("100,000 keys: memory", "MB", &mut memory);
     let mut times = Vec::new();

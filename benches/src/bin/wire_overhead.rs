@@ -2,7 +2,7 @@
 //! acknowledgements.
 //!
 //! `wire_overhead [--frames N] [--length BYTES]` (defaults: 200, 80). Two endpoints on loopback
-//! exchange frames like two idle neighbors: one sends a request, the other answers, then both are
+//! exchange frames like two idle neighbors: one sends a request, the other responds, then both are
 //! silent.
 //!
 //! The bytes come from the counters of the interface `lo`, so nothing else may use it:

@@ -66,7 +66,6 @@ export async function start() {
     webServer,
     folder,
     errors,
-    pid: lite.pid,
     type: (line) => lite.stdin.write(`${line}\n`),
     tool: async (...args) => (await promisify(execFile)(toolPath, args, { env })).stdout.trim(),
     /** Starts `hivemind ui`, and gives its link. */

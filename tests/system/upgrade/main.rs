@@ -1,31 +1,35 @@
-//! Upgrades a cluster of the released programs under load, goes back, upgrades again, and enables
-//! the features.
+//! Upgrades a cluster of the last release under load, downgrades it, upgrades it again, and enables
+//! the features. Only `./test long upgrade` runs these tests.
 //!
-//! `cargo build --release -p hivemind-node -p hivemind-benches && target/release/rolling_upgrade`
+//! `benches/build-released` builds the old binaries from git, unless `HIVEMIND_OLD_PROGRAMS` names
+//! a directory with them. For each step, a test prints the failed requests and the longest pause of
+//! writes, linearizable reads and DNS queries. It fails if an acknowledged write is missing, or if
+//! the old binaries accept anything after new features are enabled.
 //!
-//! It starts from the last release, or from the commit in its argument. It builds the old programs
-//! from git with `benches/build-released`, unless `HIVEMIND_OLD_PROGRAMS` names a folder with them.
-//! For each step, it prints the failed requests and the longest pause of writes, linearizable reads
-//! and DNS queries. It fails if an acknowledged write is missing, or if the old programs accept
-//! anything after new features are enabled. `./test long` runs the same as a test.
-//!
-//! The old programs also write a large region and a backup of it. Both must stay complete, although
-//! voters are killed. If the old programs have no files of records, the kills hit the conversion to
+//! The old binaries also write a large region and a backup of it. Both must stay complete, although
+//! voters are killed. If the old binaries have no files of records, the kills hit the conversion to
 //! files.
 //!
-//! No host may ever report that copies differ, and `region verify` must find them equal at the end.
+//! No host may ever report that replicas differ, and `region verify` must find them equal at the
+//! end.
+#![allow(
+    clippy::disallowed_methods,
+    reason = "the clients are threads that pace their requests, and measure pauses in real time"
+)]
 
 mod equal_copies;
 mod large_region;
 mod load;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
-use hivemind_benches::daemon_host::{Host, Programs, free_address};
+use anyhow::{Context, Result, anyhow, ensure};
 use hivemind_core::wire::feature::{RECORDS_2, V0_1_4};
+use hivemind_test_support::daemon_host::{Host, Programs, free_address};
+use hivemind_test_support::paths::workspace;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::Value;
 
 use large_region::{Content, Moment, is_in_files, kill_at};
@@ -35,14 +39,14 @@ use load::{Load, Server};
 const LAST_RELEASE: &str = "733a5fb4";
 /// The newest feature that the last release knows.
 const LAST_RELEASED_FEATURE: &str = V0_1_4;
-/// The hosts, in the order of an upgrade. The first one is a plain host; the others vote, take part
+/// The hosts, in the order of an upgrade. The first one is a non-voter; the others vote, take part
 /// in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
 /// The index of the host that creates the cluster.
 const FIRST: usize = 3;
 /// The region that the cluster has besides `global`.
 const REGION: &str = "eu";
-/// What all released programs say about a cluster with a feature that they do not know.
+/// What all released binaries say about a cluster with a feature that they do not know.
 const LACKS_FEATURES: &str = "does not support the enabled features";
 /// Time limit for every wait.
 const TIMEOUT: Duration = Duration::from_secs(120);
@@ -56,19 +60,9 @@ enum Features {
     NewestPending,
 }
 
-fn main() -> Result<()> {
-    match &std::env::args().skip(1).collect::<Vec<_>>()[..] {
-        [] => upgrade_and_go_back(LAST_RELEASE, Features::AllEnabled),
-        [commit] if !commit.starts_with('-') => upgrade_and_go_back(commit, Features::AllEnabled),
-        _ => bail!(
-            "usage: rolling_upgrade [COMMIT]; HIVEMIND_OLD_PROGRAMS can name a folder with the old programs"
-        ),
-    }
-}
-
-fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
+fn upgrade_and_go_back(initial: Features) -> Result<()> {
     let new = Programs::find()?;
-    let old = Programs::in_folder(&old_programs(release)?)?;
+    let old = Programs::in_folder(&old_programs()?)?;
     let (mut cluster, servers) = Cluster::start(&old, initial)?;
     let pending_before = disabled_features(&cluster.hosts[FIRST])?;
     ensure!(
@@ -92,7 +86,7 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
         cluster.wait_for_announced_features(&pending)?;
         change_features(&cluster.hosts[FIRST], "hold", &pending)?;
         load.measure("back to the old programs", || cluster.install(&old, &load))?;
-        // The old programs list an unknown feature only while some member supports it.
+        // The old binaries list an unknown feature only while some member supports it.
         wait_until("the members have taken their features back", || {
             Ok(disabled_features(&cluster.hosts[FIRST])? == pending_before)
         })?;
@@ -110,7 +104,7 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
     })?;
     let new_backup = backup.path().join("new-backup").display().to_string();
     cluster.hosts[FIRST].run_cli(&["backup", &new_backup])?;
-    // Without a new feature, the old programs may continue.
+    // Without a new feature, the old binaries may continue.
     let has_new_features = pending != pending_before;
     if has_new_features {
         cluster.check_refusals(&old, &new)?;
@@ -137,7 +131,7 @@ fn upgrade_and_go_back(release: &str, initial: Features) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the old programs refuse a backup with enabled features. Its cluster must be down, or
+/// Checks that the old binaries refuse a backup with enabled features. Its cluster must be down, or
 /// `restore` refuses for that reason.
 fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
     let restore = || {
@@ -174,7 +168,7 @@ fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
     Ok(())
 }
 
-/// Restores a backup of the old programs, and enables the features. No other voter could replace
+/// Restores a backup of the old binaries, and enables the features. No other voter could replace
 /// what a crash loses.
 fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
     // Otherwise, the hosts in the backup stay members for two minutes, and lack the feature.
@@ -247,25 +241,24 @@ fn enable_older_features(host: &Host) -> Result<()> {
     change_features(host, "enable", &names)
 }
 
-/// The folder with the released programs. They are optimized if this program is.
-fn old_programs(release: &str) -> Result<PathBuf> {
+/// The directory with the released binaries. They are optimized if this test is.
+fn old_programs() -> Result<PathBuf> {
     if let Some(folder) = std::env::var_os("HIVEMIND_OLD_PROGRAMS") {
         return Ok(folder.into());
     }
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("build-released");
     let profile = if cfg!(debug_assertions) {
         "debug"
     } else {
         "release"
     };
-    let built = Command::new(&script)
-        .args([release, profile])
+    let built = Command::new(workspace("benches/build-released"))
+        .args([LAST_RELEASE, profile])
         .stderr(Stdio::inherit())
-        .output()
+        .timed_output()
         .context("cannot run build-released")?;
     ensure!(
         built.status.success(),
-        "cannot build the programs of {release}"
+        "cannot build the programs of {LAST_RELEASE}"
     );
     Ok(String::from_utf8(built.stdout)?.trim_end().into())
 }
@@ -413,7 +406,7 @@ impl Cluster {
         })
     }
 
-    /// Restarts one host after another with other programs. Each mix of versions must serve before
+    /// Restarts one host after another with other binaries. Each mix of versions must serve before
     /// the next restart.
     fn install(&mut self, programs: &Programs, load: &Load) -> Result<()> {
         for (index, host) in self.hosts.iter_mut().enumerate() {
@@ -432,8 +425,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Checks that the old programs refuse a cluster with enabled features and its folders, and
-    /// that the new ones continue afterwards.
+    /// Checks that the old binaries refuse a cluster with enabled features and its data
+    /// directories, and that the new ones continue afterwards.
     fn check_refusals(&mut self, old: &Programs, new: &Programs) -> Result<()> {
         let refuses = |host: &mut Host, reason: &str| {
             host.install(old);
@@ -461,40 +454,32 @@ impl Cluster {
     }
 }
 
-#[cfg(test)]
-#[cfg(feature = "system-tests")]
-mod tests {
-    use super::*;
+#[test]
+fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
+    upgrade_and_go_back(Features::AllEnabled)
+}
 
-    #[test]
-    fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
-        upgrade_and_go_back(LAST_RELEASE, Features::AllEnabled)
-    }
+#[test]
+fn a_pending_feature_stays_held_through_a_downgrade_and_is_enabled_under_load() -> Result<()> {
+    upgrade_and_go_back(Features::NewestPending)
+}
 
-    #[test]
-    fn a_pending_feature_stays_held_through_a_downgrade_and_is_enabled_under_load() -> Result<()> {
-        upgrade_and_go_back(LAST_RELEASE, Features::NewestPending)
-    }
-
-    /// Without features, this version stores what f1457315 stored. So this needs no second old
-    /// build.
-    #[test]
-    fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
-        let programs = Programs::find()?;
-        let mut host =
-            Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
-        host.start();
-        host.wait_until_ready();
-        change_features(&host, "release", &disabled_features(&host)?)?;
-        host.run_cli(&["region", "create", REGION, "--voters", "1"])?;
-        wait_until("the host serves", || {
-            Ok(Server::new(host.socket(), None).serves())
-        })?;
-        let content = large_region::fill(&host)?;
-        let backup = host.path("backup").display().to_string();
-        host.run_cli(&["backup", &backup])?;
-        ensure!(lacks_files(&host)?, "the backup has files already");
-        host.stop()?;
-        restore_backup(&programs, &backup, &content)
-    }
+/// Without features, this version stores what f1457315 stored. So this needs no second old build.
+#[test]
+fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
+    let programs = Programs::find()?;
+    let mut host = Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
+    host.start();
+    host.wait_until_ready();
+    change_features(&host, "release", &disabled_features(&host)?)?;
+    host.run_cli(&["region", "create", REGION, "--voters", "1"])?;
+    wait_until("the host serves", || {
+        Ok(Server::new(host.socket(), None).serves())
+    })?;
+    let content = large_region::fill(&host)?;
+    let backup = host.path("backup").display().to_string();
+    host.run_cli(&["backup", &backup])?;
+    ensure!(lacks_files(&host)?, "the backup has files already");
+    host.stop()?;
+    restore_backup(&programs, &backup, &content)
 }

@@ -1,10 +1,11 @@
-//! Checks that an upgrade causes neither a difference between the copies of the voters, nor a false
-//! alarm.
+//! Checks that an upgrade causes neither a difference between the replicas of the voters, nor a
+//! false alarm.
 
 use std::fs;
 
 use anyhow::{Result, ensure};
-use hivemind_benches::daemon_host::Host;
+use hivemind_test_support::daemon_host::Host;
+use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::Value;
 
 use super::{REGION, wait_until};
@@ -14,8 +15,8 @@ const GROUPS: [&str; 3] = ["--control-plane", "global", REGION];
 /// Parts of the problems about a difference, and about a panic in the comparison.
 const ALARMS: [&str; 2] = ["differ", "no longer compares"];
 
-/// Checks that `region verify` finds the copies of all groups equal, and that no voter has reported
-/// anything else.
+/// Checks that `region verify` finds the replicas of all groups equal, and that no voter has
+/// reported anything else.
 pub(crate) fn verify(voters: &[Host]) -> Result<()> {
     for group in GROUPS {
         let verdict = complete_verdict(&voters[0], group)?;
@@ -28,15 +29,15 @@ pub(crate) fn verify(voters: &[Host]) -> Result<()> {
     voters.iter().try_for_each(check_for_alarms)
 }
 
-/// Repeats the command only while a voter does not take part. Waiting for equal copies would hide a
-/// difference that is mended.
+/// Retries the command only while a voter does not take part. Waiting for equal replicas would hide
+/// a difference that is repaired.
 fn complete_verdict(voter: &Host, group: &str) -> Result<Value> {
     let mut verdict = Value::Null;
     wait_until("all voters have compared their copies", || {
         let output = voter
             .hivemind_command()
             .args(["region", "verify", group, "--json"])
-            .output()?;
+            .timed_output()?;
         verdict = serde_json::from_slice(&output.stdout).unwrap_or_default();
         ensure!(
             verdict["result"].is_string(),

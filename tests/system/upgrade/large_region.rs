@@ -6,18 +6,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use hivemind_benches::daemon_host::Host;
 use hivemind_node::client::{
     Consistency, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
     Record, RegionAnswer, RegionClient, RegionCommand, RegionQuery, Revision, Settlement,
     StreamConfig, StreamName, Subject, SubjectFilter,
 };
+use hivemind_test_support::daemon_host::Host;
 
 use super::{REGION, TIMEOUT, wait_until};
 
 /// The size of the records: five times what a voter keeps in memory.
 const BYTES: usize = 40 << 20;
-/// Programs that are not optimized get fewer small records, and more large ones.
+/// Binaries that are not optimized get fewer small records, and more large ones.
 const SMALL_RECORDS: usize = if cfg!(debug_assertions) {
     2_000
 } else {
@@ -179,7 +179,7 @@ pub(crate) fn fill(host: &Host) -> Result<Content> {
     })
 }
 
-/// The end of a lifetime moves with each election.
+/// The expiry of a TTL moves with each election.
 fn comparable(record: Arc<Record>) -> Record {
     Record {
         expires: record.expires.map(|_| record.time),
@@ -188,7 +188,7 @@ fn comparable(record: Arc<Record>) -> Record {
 }
 
 impl Content {
-    /// A voter answers from its own copy.
+    /// A voter responds from its own replica.
     async fn read(client: &RegionClient) -> Result<Self> {
         let records_of = async |stream: &str| {
             let mut records = Vec::new();
@@ -251,7 +251,7 @@ impl Content {
         })
     }
 
-    /// Checks that a voter has all of it, and has not fetched a new copy from another one.
+    /// Checks that a voter has all of it, and has not fetched a new replica from another one.
     pub(crate) fn check_on(&self, host: &Host) -> Result<()> {
         wait_until("the voter reads", || {
             block_on(async { Ok(client_of(host)?.get("probe").await?.is_some()) })
@@ -307,7 +307,7 @@ impl Content {
     }
 }
 
-/// The names and sizes of the files in a folder.
+/// The names and sizes of the files in a directory.
 fn files_in(folder: &Path) -> Vec<(String, u64)> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries

@@ -1,4 +1,4 @@
-"""Receives web-hooks, and verifies each one with the reference library of Standard Webhooks.
+"""Receives webhooks, and verifies each one with the reference library of Standard Webhooks.
 
 Usage: web_hook_receiver.py SECRET [ADDRESS]
 
