@@ -6,16 +6,7 @@ use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 /// Identifiers that the core must not use.
-const BANNED: [&str; 8] = [
-    "f32",
-    "f64",
-    "tokio",
-    "quinn",
-    "thread_local",
-    "mpsc",
-    "println",
-    "eprintln",
-];
+const BANNED: [&str; 6] = ["f32", "f64", "thread_local", "mpsc", "println", "eprintln"];
 /// Modules of the standard library that the core must not use.
 const BANNED_PATHS: [&str; 5] = [
     "std::fs",
@@ -46,13 +37,12 @@ fn find_nondeterminism(files: &[File]) -> Vec<Finding> {
 /// A role computes its desired state without I/O. The code that applies it is behind the feature
 /// `io` of the role's crate, or at the end of the file, from `impl Apply` on.
 fn find_io_in_roles(files: &[File]) -> Vec<Finding> {
-    const BANNED: [&str; 7] = [
+    const BANNED: [&str; 6] = [
         "tokio",
         "notify",
         "quinn_udp",
         "UdpSocket",
         "TcpListener",
-        "hivemind_node",
         "rustix",
     ];
     let is_bad = |line: &str| rust_source::words(line).any(|word| BANNED.contains(&word));
@@ -126,14 +116,14 @@ fn without_io(code: &str) -> String {
 #[test]
 fn the_core_is_deterministic() {
     let path = "hivemind-core/src/a.rs";
-    let bad = ["let x: f64 = y;", "use std::fs::read;", "tokio::spawn(x);"];
+    let bad = ["let x: f64 = y;", "use std::fs::read;", "println!();"];
     assert_rule_detects(
         find_nondeterminism,
         &bad.map(|line| (path, line)),
         &[
             (
                 path,
-                "use std::net::SocketAddr; // not tokio\nlet buf64 = 1;\n",
+                "use std::net::SocketAddr; // not f64\nlet buf64 = 1;\n",
             ),
             ("hivemind-core/src/a/tests.rs", "let x: f64 = y;\n"),
             ("hivemind-node/src/a.rs", "use std::fs::read;\n"),

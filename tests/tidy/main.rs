@@ -19,7 +19,7 @@ mod time_limits;
 mod tool_requests;
 mod tracked_files;
 mod unrun_tests;
-mod versions;
+mod upgrade_page;
 
 use tracked_files::{File, Finding};
 
