@@ -39,7 +39,7 @@ enum Decision {
     /// Its files are small, and the lowest floor of the budget is for them.
     Small,
     /// It moves or replaces data that the directory has already. A refusal would lose that data, or
-    /// keep its room.
+    /// keep its disk space in use.
     Moves,
     /// It writes outside the data directory.
     Outside,

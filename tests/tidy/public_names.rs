@@ -1,5 +1,5 @@
-//! Lists what a program that embeds a node finds in the documentation of `hivemind-node`, so that
-//! nothing is added there by accident.
+//! Lists what an application that embeds a node finds in the documentation of `hivemind-node`, so
+//! that nothing is added there by accident.
 
 use std::collections::BTreeSet;
 

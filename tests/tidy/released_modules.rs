@@ -126,7 +126,7 @@ impl Crate {
         let Some(inside) = file.path.strip_prefix(self.source) else {
             return Vec::new();
         };
-        // The network of the unit tests drives subsystems as a released program does.
+        // The network of the unit tests drives subsystems as a released binary does.
         if inside.starts_with("released/") || inside == "test_network.rs" {
             return Vec::new();
         }

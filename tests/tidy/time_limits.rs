@@ -1,5 +1,5 @@
-//! Tests do not wait for programs, pipes or connections without a limit. Such a test hangs, or
-//! passes when the program ends by itself.
+//! Tests do not wait for processes, pipes or connections without a limit. Such a test hangs, or
+//! passes when the process exits for another reason.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};

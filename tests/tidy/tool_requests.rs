@@ -1,4 +1,4 @@
-//! The CLI sends and repeats its requests with `hivemind_client`, and decides by the types of
+//! The CLI sends and retries its requests with `hivemind_client`, and decides by the types of
 //! errors.
 
 use super::tracked_files::{File, Finding};
