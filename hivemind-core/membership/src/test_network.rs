@@ -11,10 +11,11 @@ use hivemind_types::settings::Settings;
 use hivemind_types::time::{Now, Time, Timestamp};
 
 use crate::context::timers::Timer;
-use crate::context::{Context, OutgoingMessage, Recipient, Report};
+use crate::context::transmit::Transmit;
+use crate::context::{Context, Recipient, Report};
 use crate::fixture::TestContext;
-use crate::protocol::frame::{Channel, DATAGRAM_LIMIT, Frame, Header, LeaderHeartbeat};
-use crate::protocol::message::Message;
+use crate::protocol::frame::{Channel, DATAGRAM_LIMIT, Header, LeaderHeartbeat};
+use crate::protocol::node_message::{NodeFrame, NodeMessage};
 
 /// The size of the IP, UDP and QUIC headers of a frame, in bytes.
 const PACKET_HEADER_BYTES: usize = 70;
@@ -24,7 +25,7 @@ const PACKET_HEADER_BYTES: usize = 70;
 pub(crate) trait Subsystem: Sized {
     type Output: Clone;
 
-    fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>);
+    fn handle_message(&mut self, sender: &Header, message: NodeMessage, ctx: &mut Context<'_>);
     fn handle_timer(&mut self, timer: Timer, ctx: &mut Context<'_>);
     fn poll_output(&mut self) -> Option<Self::Output>;
 
@@ -38,7 +39,7 @@ pub(crate) trait Subsystem: Sized {
 
     /// Sees each frame before it leaves, and may change it. If the result is false, the frame is
     /// not sent.
-    fn filter_outgoing(&mut self, _to: NodeId, _frame: &mut Frame, _rng: &mut Rng) -> bool {
+    fn filter_outgoing(&mut self, _to: NodeId, _frame: &mut NodeFrame, _rng: &mut Rng) -> bool {
         true
     }
 
@@ -51,7 +52,7 @@ pub(crate) trait Subsystem: Sized {
 #[expect(clippy::large_enum_variant, reason = "tests match the message")]
 pub(crate) enum Action<O> {
     Output(O),
-    Send(NodeId, Message),
+    Send(NodeId, NodeMessage),
 }
 
 /// What each node did, and when.
@@ -59,7 +60,7 @@ type Log<O> = Vec<(Time, NodeId, Action<O>)>;
 
 /// What a node waits for, besides its timers.
 enum Arrival {
-    Frame(Box<Frame>),
+    Frame(Box<NodeFrame>),
     Persisted { boot: BootNonce, number: u64 },
 }
 
@@ -133,7 +134,7 @@ impl<S: Subsystem> TestNetwork<S> {
             .get(&id)
             .map(|former| (former.context.boot.count(), former.next_timer));
         let (starts, next_timer) = former.unwrap_or_default();
-        let mut context = TestContext::new(id.counter());
+        let mut context = TestContext::with_transmit_queue(id.counter());
         context.rng = self.rng.fork();
         context.boot = BootNonce::new(starts + 1, self.rng.next() as u32);
         let node = Node {
@@ -210,7 +211,7 @@ impl<S: Subsystem> TestNetwork<S> {
     }
 
     /// The messages in the log, with sender and recipient.
-    pub(crate) fn sent(&self) -> impl Iterator<Item = (NodeId, NodeId, &Message)> {
+    pub(crate) fn sent(&self) -> impl Iterator<Item = (NodeId, NodeId, &NodeMessage)> {
         let log = self.log.as_ref().expect("the test started a log").iter();
         log.filter_map(|(_, from, action)| {
             if let Action::Send(to, message) = action {
@@ -246,7 +247,7 @@ impl<S: Subsystem> TestNetwork<S> {
             writes.extend(node.subsystem.handle_output(output, &mut ctx));
         }
         let boot = node.context.boot;
-        let sent = node.context.sent();
+        let sent = node.context.take_transmits();
         for number in writes {
             let time = self.now + self.random_duration(self.disk_latency);
             let last = &mut self
@@ -266,11 +267,11 @@ impl<S: Subsystem> TestNetwork<S> {
     fn send(
         &mut self,
         from: NodeId,
-        OutgoingMessage {
+        Transmit {
             to,
             channel,
             message,
-        }: OutgoingMessage,
+        }: Transmit,
     ) {
         let Recipient::Node(to) = to else {
             panic!("subsystems only send to members")
@@ -291,7 +292,7 @@ impl<S: Subsystem> TestNetwork<S> {
             },
             clock: 1_800_000_000,
         };
-        let mut frame = Frame { header, message };
+        let mut frame = NodeFrame { header, message };
         if !node
             .subsystem
             .filter_outgoing(to, &mut frame, &mut self.rng)
@@ -313,7 +314,11 @@ impl<S: Subsystem> TestNetwork<S> {
         }
         if self.duplicate_ppm > 0 && self.rng.chance_ppm(self.duplicate_ppm) {
             let time = self.now + self.random_duration(self.latency);
-            self.schedule(time, to, Arrival::Frame(Box::new(frame.clone())));
+            let duplicate = NodeFrame {
+                header: frame.header,
+                message: frame.message.clone(),
+            };
+            self.schedule(time, to, Arrival::Frame(Box::new(duplicate)));
         }
         let time = self.now + self.random_duration(self.latency);
         self.schedule(time, to, Arrival::Frame(Box::new(frame)));
@@ -331,12 +336,10 @@ impl<S: Subsystem> TestNetwork<S> {
 
     fn update_next_timer(&mut self, id: NodeId) {
         let node = self.nodes.get_mut(&id).expect("the node has started");
-        let next = node
-            .context
-            .timers
-            .next_due()
-            .filter(|_| node.is_running)
-            .map(|due| due.max(node.paused_until));
+        let next = match node.context.timers.next_due() {
+            Some(due) if node.is_running => Some(due.max(node.paused_until)),
+            _ => None,
+        };
         if let Some(former) = std::mem::replace(&mut node.next_timer, next) {
             self.timers.remove(&(former, id));
         }

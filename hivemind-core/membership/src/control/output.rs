@@ -11,6 +11,7 @@ use crate::storage::Write;
 
 /// Handle outputs in order. [`ControlOutput`](super::ControlOutput) describes what each one asks of
 /// the caller.
+#[derive(Clone, Debug, PartialEq)]
 #[allow(missing_docs, reason = "`ControlOutput` documents the same variants")]
 pub enum Output {
     Persist {

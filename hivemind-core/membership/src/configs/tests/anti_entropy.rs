@@ -19,9 +19,9 @@ use crate::fixture::cluster;
 fn subscriber() -> (Configs, TestContext, ClusterState) {
     let cluster_state = cluster(4, 6);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::new(5);
+    let mut context = TestContext::with_transmit_queue(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
-    context.sent();
+    context.take_transmits();
     (configs, context, cluster_state)
 }
 
@@ -84,7 +84,7 @@ fn messages_with_invalid_lists_are_dropped() {
         },
     ];
     for message in invalid {
-        context.sent();
+        context.take_transmits();
         context.out.reports.clear();
         let what = format!("{message:?}");
         configs.handle_message(
@@ -93,7 +93,7 @@ fn messages_with_invalid_lists_are_dropped() {
             &cluster_context(&cluster_state),
             &mut context.ctx(),
         );
-        assert!(context.sent().is_empty(), "{what}");
+        assert!(context.take_transmits().is_empty(), "{what}");
         let reported = context.out.reports.pop_front();
         assert!(
             matches!(
@@ -123,13 +123,13 @@ fn the_subscriber_with_the_later_position_answers() {
         &cluster_context(&cluster_state),
         &mut context.ctx(),
     );
-    let sent = context.sent();
+    let sent = context.take_transmits();
     let [out] = &sent[..] else {
         panic!("one message: {sent:?}")
     };
     assert_eq!(
         out.message,
-        Message::Configs(ConfigsMessage::Compare {
+        NodeMessage::Configs(ConfigsMessage::Compare {
             index: own,
             buckets: vec![]
         }),
@@ -143,7 +143,7 @@ fn the_subscriber_with_the_later_position_answers() {
         &mut context.ctx(),
     );
     assert!(
-        matches!(&context.sent()[..], [out] if matches!(out.message, Message::Configs(ConfigsMessage::Versions { .. })))
+        matches!(&context.take_transmits()[..], [out] if matches!(out.message, NodeMessage::Configs(ConfigsMessage::Versions { .. })))
     );
 }
 
@@ -166,13 +166,15 @@ fn a_source_with_false_claims_does_not_keep_a_new_config_from_being_fetched_else
         version: Some(config(1, seq, b"z").config.config.version()),
     };
     let fetched_from = |context: &mut TestContext| {
-        let fetches = context
-            .sent()
-            .into_iter()
-            .filter(|out| matches!(out.message, Message::Configs(ConfigsMessage::Fetch { .. })));
+        let fetches = context.take_transmits().into_iter().filter(|out| {
+            matches!(
+                out.message,
+                NodeMessage::Configs(ConfigsMessage::Fetch { .. })
+            )
+        });
         fetches.map(|out| out.to).collect::<Vec<_>>()
     };
-    context.sent();
+    context.take_transmits();
     configs.handle_message(
         id(3),
         claim(u64::MAX),
@@ -186,7 +188,7 @@ fn a_source_with_false_claims_does_not_keep_a_new_config_from_being_fetched_else
         &cluster_context(&cluster_state),
         &mut context.ctx(),
     );
-    context.sent();
+    context.take_transmits();
     configs.handle_message(
         id(3),
         claim(u64::MAX),
@@ -238,7 +240,7 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
                 .is_ok()
         );
     }
-    context.sent();
+    context.take_transmits();
     // At index 1 there were only the members 1 and 2.
     let compare = ConfigsMessage::Compare {
         index: Index(1),
@@ -250,8 +252,8 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
         &cluster_context(&cluster_state),
         &mut context.ctx(),
     );
-    let answer = context.sent();
-    let [Message::Configs(ConfigsMessage::Versions { held, .. })] = &answer
+    let answer = context.take_transmits();
+    let [NodeMessage::Configs(ConfigsMessage::Versions { held, .. })] = &answer
         .iter()
         .map(|out| out.message.clone())
         .collect::<Vec<_>>()[..]
@@ -268,9 +270,9 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
 fn a_subscriber_answers_one_peer_at_a_time() {
     let cluster_state = cluster(4, 12);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::new(5);
+    let mut context = TestContext::with_transmit_queue(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
-    context.sent();
+    context.take_transmits();
     configs.initial_sync = InitialSync::Complete;
     (6..=12).for_each(|peer| configs.anti_entropy.forget(id(peer)));
     let index = cluster_state.position().index;
@@ -286,7 +288,9 @@ fn a_subscriber_answers_one_peer_at_a_time() {
             &cluster_context(&cluster_state),
             &mut context.ctx(),
         );
-        let Some(Message::Configs(answer)) = context.sent().pop().map(|out| out.message) else {
+        let Some(NodeMessage::Configs(answer)) =
+            context.take_transmits().pop().map(|out| out.message)
+        else {
             panic!("it answers")
         };
         answers.push(answer);
@@ -308,7 +312,7 @@ fn a_subscriber_answers_one_peer_at_a_time() {
             &cluster_context(&cluster_state),
             &mut context.ctx(),
         );
-        context.sent();
+        context.take_transmits();
     }
     let busy = answers
         .iter()

@@ -14,7 +14,8 @@ use hivemind_types::wire::host_config::{HostConfig, Section};
 use super::*;
 use crate::context::Recipient;
 use crate::fixture::{FakeKeys, TestContext, id, kind};
-use crate::protocol::message::{ConfigsMessage, Message};
+use crate::protocol::message::ConfigsMessage;
+use crate::protocol::node_message::NodeMessage;
 
 /// A config that its host signed.
 fn config(counter: u64, seq: u64, body: &'static [u8]) -> HeldConfig {
@@ -42,10 +43,12 @@ fn cluster_context(cluster_state: &ClusterState) -> ClusterContext<'_> {
 }
 
 fn offers(context: &mut TestContext) -> Vec<NodeId> {
-    let offers = context
-        .sent()
-        .into_iter()
-        .filter(|out| matches!(out.message, Message::Configs(ConfigsMessage::Offer { .. })));
+    let offers = context.take_transmits().into_iter().filter(|out| {
+        matches!(
+            out.message,
+            NodeMessage::Configs(ConfigsMessage::Offer { .. })
+        )
+    });
     offers
         .map(|out| {
             if let Recipient::Node(node) = out.to {

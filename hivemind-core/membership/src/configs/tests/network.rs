@@ -12,8 +12,9 @@ use imbl::OrdSet;
 use super::super::*;
 use crate::context::timers::Timer;
 use crate::fixture::{apply, cluster, id, join, kind};
-use crate::protocol::frame::{Frame, Header};
-use crate::protocol::message::{ConfigsMessage, Message};
+use crate::protocol::frame::Header;
+use crate::protocol::message::ConfigsMessage;
+use crate::protocol::node_message::{NodeFrame, NodeMessage};
 use crate::test_network::{Subsystem, TestNetwork};
 
 pub(super) type Network = TestNetwork<Node>;
@@ -44,8 +45,8 @@ impl Node {
 impl Subsystem for Node {
     type Output = Output;
 
-    fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
-        let Message::Configs(message) = message else {
+    fn handle_message(&mut self, sender: &Header, message: NodeMessage, ctx: &mut Context<'_>) {
+        let NodeMessage::Configs(message) = message else {
             panic!("only messages about configs are sent")
         };
         if self.cluster_state.member(sender.from).is_some() {
@@ -100,7 +101,7 @@ impl Subsystem for Node {
     }
 
     /// The machine does not send to members that are out of scope.
-    fn filter_outgoing(&mut self, to: NodeId, _: &mut Frame, _: &mut Rng) -> bool {
+    fn filter_outgoing(&mut self, to: NodeId, _: &mut NodeFrame, _: &mut Rng) -> bool {
         self.cluster_state.member(to).is_some()
     }
 }

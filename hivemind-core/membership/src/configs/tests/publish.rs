@@ -9,7 +9,7 @@ fn host() -> (Configs, TestContext, ClusterState) {
     let cluster_state = cluster(3, 5);
     (
         Configs::new(None, Seq(0), 8),
-        TestContext::new(2),
+        TestContext::with_transmit_queue(2),
         cluster_state,
     )
 }
@@ -94,16 +94,16 @@ fn a_host_that_sees_a_later_version_of_its_own_config_publishes_above_it() {
         member: id(2),
         version: Some(forgotten.config.config.version()),
     };
-    context.sent();
+    context.take_transmits();
     configs.handle_message(
         id(4),
         stored,
         &cluster_context(&cluster_state),
         &mut context.ctx(),
     );
-    let sent = context.sent();
+    let sent = context.take_transmits();
     assert!(
-        matches!(&sent[..], [out] if out.message == Message::Configs(ConfigsMessage::Fetch { nodes: vec![id(2)] })),
+        matches!(&sent[..], [out] if out.message == NodeMessage::Configs(ConfigsMessage::Fetch { nodes: vec![id(2)] })),
         "{sent:?}"
     );
     let answer = ConfigsMessage::Batch {

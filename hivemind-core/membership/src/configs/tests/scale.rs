@@ -6,7 +6,8 @@ use hivemind_types::ids::{NodeId, Seq};
 
 use super::network::Network;
 use crate::fixture::id;
-use crate::protocol::message::{ConfigsMessage, Message};
+use crate::protocol::message::ConfigsMessage;
+use crate::protocol::node_message::NodeMessage;
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -94,7 +95,7 @@ fn equal_stores_cause_little_traffic() {
     let other = net.sent().find(|(_, _, message)| {
         !matches!(
             message,
-            Message::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::InSync { .. })
+            NodeMessage::Configs(ConfigsMessage::Compare { .. } | ConfigsMessage::InSync { .. })
         )
     });
     assert_eq!(other, None);
@@ -113,7 +114,9 @@ fn a_first_subscriber_gets_all_configs_from_a_few_replicas_even_those_of_dead_ho
     assert_eq!(net.seqs(301).len(), 300);
     let fetches = net
         .sent()
-        .filter(|(_, _, message)| matches!(message, Message::Configs(ConfigsMessage::Fetch { .. })))
+        .filter(|(_, _, message)| {
+            matches!(message, NodeMessage::Configs(ConfigsMessage::Fetch { .. }))
+        })
         .count();
     assert!(
         (1..60).contains(&fetches),
@@ -170,7 +173,7 @@ fn a_config_gets_around_subscribers_that_failed() {
     let lost: Vec<u64> = (61..=90).filter(|subscriber| subscriber % 3 == 0).collect();
     lost.iter()
         .for_each(|&subscriber| net.stop_node(id(subscriber)));
-    // The first config shows which ones do not answer.
+    // The first config shows which ones do not respond.
     (1..=60).for_each(|host| net.publish(host, b"the second"));
     net.run(SECOND * 2);
     (1..=60).for_each(|host| net.publish(host, b"the third"));

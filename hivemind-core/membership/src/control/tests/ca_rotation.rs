@@ -9,37 +9,39 @@ use hivemind_types::settings::Settings;
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::{CA_OVERLAP, Command, Outcome, Refusal};
+use hivemind_types::wire::command::CA_OVERLAP;
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::member_commands::StateHarness;
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::control::state::snapshot_format;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 fn certificate(text: &str) -> CertificateBytes {
     CertificateBytes::new(text.as_bytes()).unwrap()
 }
 
-fn next(present: &str, name: &str) -> Command {
+fn next(present: &str, name: &str) -> ControlOperation {
     let next = NextCa {
         certificate: certificate(name),
         cross_certificate: certificate(&format!("{name} by {present}")),
     };
-    Command::AnnounceCa {
+    ControlOperation::AnnounceCa {
         present: certificate(present),
         next,
     }
 }
 
-fn held(node: NodeId, name: &str) -> Command {
-    Command::ReportCaKey {
+fn held(node: NodeId, name: &str) -> ControlOperation {
+    ControlOperation::ReportCaKey {
         node,
         authority: certificate(name).digest(),
     }
 }
 
-fn retire(early: bool) -> Command {
-    Command::RetireCa { early }
+fn retire(early: bool) -> ControlOperation {
+    ControlOperation::RetireCa { early }
 }
 
 /// A state with three voters. Returns the id of the third.
@@ -70,7 +72,7 @@ fn current(state: &StateHarness) -> Option<&CertificateBytes> {
 #[test]
 fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
     let (mut state, v3) = three();
-    assert_eq!(state.refusal(retire(false)), Refusal::NoFormerCa);
+    assert_eq!(state.refusal(retire(false)), ControlRefusal::NoFormerCa);
     assert!(matches!(
         state.event(next("one", "two")),
         Some(Event::CaChanged(CaChange::Announced { .. }))
@@ -107,10 +109,10 @@ fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
 
     assert_eq!(
         state.refusal(next("two", "three")),
-        Refusal::FormerCaTrusted
+        ControlRefusal::FormerCaTrusted
     );
     assert!(
-        matches!(state.refusal(retire(false)), Refusal::CaOverlap { left } if left <= CA_OVERLAP && !left.is_zero())
+        matches!(state.refusal(retire(false)), ControlRefusal::CaOverlap { left } if left <= CA_OVERLAP && !left.is_zero())
     );
     state.time += u64::try_from(CA_OVERLAP.as_millis()).unwrap();
     assert_eq!(
@@ -127,7 +129,7 @@ fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
     );
     assert_eq!(
         state.refusal(next("one", "three")),
-        Refusal::Outdated,
+        ControlRefusal::Outdated,
         "another certificate authority is current"
     );
     state.event(next("two", "three"));
@@ -139,7 +141,7 @@ fn a_new_announcement_replaces_an_unfinished_one() {
     state.event(next("one", "lost"));
     state.event(held(V1, "lost"));
     state.event(next("one", "two"));
-    assert_eq!(state.refusal(held(v3, "lost")), Refusal::Outdated);
+    assert_eq!(state.refusal(held(v3, "lost")), ControlRefusal::Outdated);
     state.event(held(V2, "two"));
     assert_eq!(
         current(&state),
@@ -160,11 +162,11 @@ fn keys_of_former_voters_do_not_count() {
     let stranger = NodeId::new(9, 9);
     assert_eq!(
         state.refusal(held(stranger, "two")),
-        Refusal::NotVoting { node: stranger }
+        ControlRefusal::NotVoting { node: stranger }
     );
     for node in [V2, v3] {
         assert!(state.change(node, VotingStatus::None));
-        state.event(Command::Leave {
+        state.event(ControlOperation::Leave {
             node,
             reason: LeaveReason::Requested,
         });
@@ -208,16 +210,16 @@ fn the_only_holder_of_the_ca_key_is_not_demoted() {
     let mut settings = Settings::default();
     settings.control.voters = 3;
     let mut net = Network::of(1, 4, settings);
-    let leave = Command::Leave {
+    let leave = ControlOperation::Leave {
         node: V2,
         reason: LeaveReason::Requested,
     };
     net.propose_and_wait(V2, held(V2, "one"));
     assert_eq!(
         net.propose_and_wait(V1, leave.clone()),
-        Outcome::Refused(Refusal::StillVoter { node: V2 })
+        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 })
     );
-    net.propose_and_wait(V1, Command::RemoveVoter { node: V2 });
+    net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V2 });
     net.run(Duration::from_secs(20));
     assert_eq!(net.voters(V1), [V1, V2, V3], "no other voter has the key");
     net.propose_and_wait(V3, held(V3, "one"));
@@ -230,7 +232,7 @@ fn the_only_holder_of_the_ca_key_is_not_demoted() {
     );
     assert!(matches!(
         net.propose_and_wait(V1, leave),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
 }
 
@@ -266,13 +268,13 @@ fn a_lost_ca_key_does_not_prevent_a_demotion() {
     let mut net = Network::of_voters(2, 3);
     net.propose_and_wait(V2, held(V2, "one"));
     net.crash(V2);
-    let evict = Command::Leave {
+    let evict = ControlOperation::Leave {
         node: V2,
         reason: LeaveReason::Evicted,
     };
     assert_eq!(
         net.propose_and_wait(V1, evict.clone()),
-        Outcome::Refused(Refusal::StillVoter { node: V2 }),
+        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 }),
         "the voter may return"
     );
     for _ in 0..20 {
@@ -283,7 +285,7 @@ fn a_lost_ca_key_does_not_prevent_a_demotion() {
     }
     assert!(matches!(
         net.propose_and_wait(V1, evict),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
     assert_eq!(net.voters(V1), [V1, V3]);
 }

@@ -7,9 +7,9 @@ use hivemind_types::keys::hash;
 use hivemind_types::rng::Rng;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::{seeds, share};
-use hivemind_types::wire::command::Outcome;
 
 use super::network::{Network, V1, key_of, request, signed};
+use crate::protocol::control_outcome::ControlOutcome;
 
 /// Counts the faults and outcomes of a run, so that a test can check that they occurred.
 #[derive(Default, Debug, PartialEq, Eq)]
@@ -117,16 +117,16 @@ fn collect(
 ) {
     proposed.retain(|(id, nonce)| match net.outcome(*id) {
         None => true,
-        Some(Outcome::Committed { .. }) => {
+        Some(ControlOutcome::Committed { .. }) => {
             acknowledged.push(*nonce);
             stats.committed += 1;
             false
         }
-        Some(Outcome::OutcomeUnknown) => {
+        Some(ControlOutcome::OutcomeUnknown) => {
             stats.unknown += 1;
             false
         }
-        Some(Outcome::Refused(_)) => false,
+        Some(ControlOutcome::Refused(_)) => false,
     });
 }
 

@@ -6,12 +6,12 @@ use hivemind_raft::VotingChange;
 use hivemind_types::ids::{GroupId, Index, NodeId};
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::event::VotingStatus;
 
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::context::timers::Timer;
-use crate::protocol::message;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
+use crate::protocol::node_message::ControlGroupMessage;
 use crate::test_network::Subsystem as _;
 
 const LONG: Duration = Duration::from_secs(10);
@@ -49,7 +49,7 @@ fn a_follower_forwards_a_proposal_and_returns_its_outcome() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V3, signed(request("a", 5)));
     assert!(
-        matches!(outcome, Outcome::Committed { position } if position.index == net.cluster_state(V3).position().index)
+        matches!(outcome, ControlOutcome::Committed { position } if position.index == net.cluster_state(V3).position().index)
     );
     assert!(
         net.control(V3)
@@ -70,11 +70,14 @@ fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
         time: hivemind_types::time::Timestamp(0),
         command: signed(request("a", 5)),
     };
-    net.deliver(V2, V1, message::ControlMessage::Forward(proposal.clone()));
+    net.deliver(V2, V1, ControlGroupMessage::Forward(proposal.clone()));
     net.run(Duration::from_millis(50));
-    assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));
+    assert!(matches!(
+        net.outcome(id),
+        Some(ControlOutcome::Committed { .. })
+    ));
     let events = net.node(V1).events.len();
-    net.deliver(V2, V1, message::ControlMessage::Forward(proposal));
+    net.deliver(V2, V1, ControlGroupMessage::Forward(proposal));
     net.run(Duration::from_millis(50));
     assert_eq!(
         net.node(V1).events.len(),
@@ -94,7 +97,7 @@ fn a_proposal_in_the_name_of_another_member_is_dropped() {
         time: hivemind_types::time::Timestamp(0),
         command: signed(request("a", 5)),
     };
-    net.deliver(V2, V1, message::ControlMessage::Forward(proposal));
+    net.deliver(V2, V1, ControlGroupMessage::Forward(proposal));
     net.run(Duration::from_millis(50));
     assert_eq!((net.outcome(id), net.dropped_frames(V1)), (None, 1));
 }
@@ -107,7 +110,7 @@ fn without_a_leader_a_proposal_is_refused() {
     net.run(Duration::from_secs(3));
     assert_eq!(
         net.propose_and_wait(V3, signed(request("a", 5))),
-        Outcome::Refused(Refusal::Degraded)
+        ControlOutcome::Refused(ControlRefusal::Degraded)
     );
 }
 
@@ -117,7 +120,7 @@ fn a_leader_that_loses_its_quorum_reports_an_unknown_outcome() {
     net.partition(&[V1], &[V2, V3]);
     let id = net.propose(V1, signed(request("a", 5)));
     net.until(LONG, "an outcome", |net| net.outcome(id).is_some());
-    assert_eq!(net.outcome(id), Some(&Outcome::OutcomeUnknown));
+    assert_eq!(net.outcome(id), Some(&ControlOutcome::OutcomeUnknown));
     net.until(LONG, "the others have a leader", |net| {
         net.leader().is_some()
     });
@@ -141,7 +144,7 @@ fn a_proposal_without_an_answer_times_out() {
     net.partition(&[V1], &[V2, V3]);
     let begin = net.now;
     let outcome = net.propose_and_wait(V3, signed(request("a", 5)));
-    assert_eq!(outcome, Outcome::OutcomeUnknown);
+    assert_eq!(outcome, ControlOutcome::OutcomeUnknown);
     let limit = net.settings.raft.proposal_timeout + net.settings.raft.tick * 4;
     assert!(net.now.since(begin) <= limit);
 }
@@ -157,7 +160,7 @@ fn more_proposals_than_the_limit_are_refused_as_busy() {
         .collect();
     net.run(Duration::from_millis(100));
     let busy = |id: &&hivemind_types::ids::ProposalId| {
-        net.outcome(**id) == Some(&Outcome::Refused(Refusal::Busy))
+        net.outcome(**id) == Some(&ControlOutcome::Refused(ControlRefusal::Busy))
     };
     assert_eq!(ids.iter().filter(busy).count(), 2);
     assert_eq!(net.cluster_state(V1).members().len(), 5);
@@ -180,7 +183,7 @@ fn a_repeated_proposal_is_applied_once() {
 fn a_read_sees_all_previously_acknowledged_commands() {
     let mut net = Network::of_voters(1, 3);
     for (voter, nonce) in [(V1, 1), (V2, 2), (V3, 3)] {
-        let Outcome::Committed { position } =
+        let ControlOutcome::Committed { position } =
             net.propose_and_wait(V2, signed(request(&format!("a{nonce}"), nonce)))
         else {
             panic!("not committed")
@@ -202,7 +205,7 @@ fn a_read_waits_for_entries_without_events_too() {
     net.deliver(
         V1,
         V3,
-        message::ControlMessage::ReadIndexResponse {
+        ControlGroupMessage::ReadIndexResponse {
             id: read,
             index: Some(index),
             raft_index: state + 1,

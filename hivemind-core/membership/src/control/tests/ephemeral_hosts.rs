@@ -6,7 +6,6 @@ use hivemind_raft::encode_snapshot;
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys as _;
 use hivemind_types::wire::access::{AdmissionPolicy, Enrollment, Label, NodePermissions};
-use hivemind_types::wire::command::{Command, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 use hivemind_types::wire::feature;
@@ -16,24 +15,21 @@ use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, signed};
 use super::tokens_and_credentials::{enrollment_for, host, permissions, proven, secret, uses};
 use crate::control::state::snapshot_format;
+use crate::protocol::control_outcome::ControlRefusal;
 
 const POLICIES: [AdmissionPolicy; 2] = [AdmissionPolicy::Enrolled, AdmissionPolicy::Open];
 const HOUR: Duration = Duration::from_hours(1);
 
-fn command(operation: ControlOperation) -> Command {
-    operation.try_into().unwrap()
-}
-
-fn create(token: &str, permissions: NodePermissions, forget_after: Duration) -> Command {
+fn create(token: &str, permissions: NodePermissions, forget_after: Duration) -> ControlOperation {
     let label = Label::new(token).unwrap();
-    command(ControlOperation::CreateEphemeralToken {
+    ControlOperation::CreateEphemeralToken {
         id: secret(token).public(),
         label,
         permissions,
         ttl: HOUR,
         uses: 1,
         forget_after,
-    })
+    }
 }
 
 /// All machines of these tests want this name.
@@ -41,14 +37,14 @@ fn name() -> NodeName {
     NodeName::new("web").unwrap()
 }
 
-fn enroll(token: &str, machine: &str) -> Command {
+fn enroll(token: &str, machine: &str) -> ControlOperation {
     proven(Enrollment {
         name: name(),
         ..enrollment_for(token, machine)
     })
 }
 
-fn join_request(machine: &str, nonce: u64) -> Command {
+fn join_request(machine: &str, nonce: u64) -> ControlOperation {
     signed(JoinRequest {
         name: name(),
         features: feature::known(),
@@ -73,40 +69,40 @@ fn cluster(policy: AdmissionPolicy) -> StateHarness {
     let create = |token| create(token, permissions(&["host"], false), HOUR);
     assert!(matches!(
         state.refusal(create("t")),
-        Refusal::FeatureDisabled { .. }
+        ControlRefusal::FeatureDisabled { .. }
     ));
-    state.event(Command::UpdateMember {
+    state.event(ControlOperation::UpdateMember {
         node: V1,
         roles: Vec::new(),
         voter_eligible: true,
         features: feature::known(),
     });
     for feature in feature::known() {
-        state.event(Command::EnableFeature { feature });
+        state.event(ControlOperation::EnableFeature { feature });
     }
-    for command in [create("t"), create("u"), enroll("t", "a")] {
-        state.event(command);
+    for operation in [create("t"), create("u"), enroll("t", "a")] {
+        state.event(operation);
     }
     state
 }
 
 fn end_sessions(state: &mut StateHarness, node: NodeId) {
     let down_since = state.replicated.cluster_state.down_hosts()[&node];
-    state.event(command(ControlOperation::ReleaseTies { node, down_since }));
+    state.event(ControlOperation::ReleaseTies { node, down_since });
 }
 
-fn forget(state: &StateHarness, machine: &str) -> Command {
+fn forget(state: &StateHarness, machine: &str) -> ControlOperation {
     let key = key_of(machine);
-    command(ControlOperation::ForgetHost {
+    ControlOperation::ForgetHost {
         key,
         absence: state.replicated.admission.ephemeral.absences[&key],
-    })
+    }
 }
 
 #[test]
 fn only_the_same_token_takes_over_a_name_and_only_after_its_sessions() {
     for mut state in POLICIES.map(cluster) {
-        let in_use = Refusal::NameInUse {
+        let in_use = ControlRefusal::NameInUse {
             name: name(),
             owner: key_of("a"),
         };
@@ -132,7 +128,10 @@ fn only_the_same_token_takes_over_a_name_and_only_after_its_sessions() {
                 name: name()
             })
         );
-        assert_eq!(state.refusal(join_request("a", 1)), Refusal::NotEnrolled);
+        assert_eq!(
+            state.refusal(join_request("a", 1)),
+            ControlRefusal::NotEnrolled
+        );
         assert!(state.replicated.admission.revoked_keys.is_empty());
         assert_eq!(
             snapshot_format::decode(&encode_snapshot(state.replicated.clone(), 1).data).unwrap(),
@@ -161,7 +160,7 @@ fn a_late_proposal_does_not_forget_a_host_that_has_returned_since() {
     );
     end_sessions(&mut state, node);
     assert_eq!(state.event(late), None);
-    state.event(Command::RevokeToken {
+    state.event(ControlOperation::RevokeToken {
         id: secret("t").public(),
     });
     assert!(
@@ -176,7 +175,7 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
     let node = join(&mut state, "a");
     assert_eq!(
         state.refusal(proven(enrollment_for("t", "b"))),
-        Refusal::TokenUsedUp
+        ControlRefusal::TokenUsedUp
     );
     state.event(leave(node, LeaveReason::Requested));
     assert!(
@@ -190,11 +189,11 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
     );
     assert_eq!(uses(&state, "t"), Some(1));
     let through = state.replicated.admission.ephemeral.vacated_names[&name()];
-    state.event(command(ControlOperation::ConfirmRunsEnded {
+    state.event(ControlOperation::ConfirmRunsEnded {
         through: through - 1,
-    }));
+    });
     assert_eq!(state.replicated.admission.ephemeral.vacated_names.len(), 1);
-    state.event(command(ControlOperation::ConfirmRunsEnded { through }));
+    state.event(ControlOperation::ConfirmRunsEnded { through });
     let ephemeral = &state.replicated.admission.ephemeral;
     assert!(
         ephemeral.hosts.is_empty()
@@ -202,7 +201,10 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
             && ephemeral.vacated_names.is_empty()
     );
     state.time += 3_600_000;
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
+    assert_eq!(
+        state.refusal(enroll("t", "a")),
+        ControlRefusal::TokenExpired
+    );
 }
 
 #[test]
@@ -225,7 +227,7 @@ fn a_gone_host_can_be_evicted_while_its_token_exists() {
             state.replicated
         );
 
-        let eviction = Command::RevokeEnrollment { key: key_of("a") };
+        let eviction = ControlOperation::RevokeEnrollment { key: key_of("a") };
         assert_eq!(
             state.event(eviction.clone()),
             Some(Event::AbsentHostEvicted {
@@ -234,8 +236,8 @@ fn a_gone_host_can_be_evicted_while_its_token_exists() {
             })
         );
         assert_eq!(state.event(eviction), None);
-        assert_eq!(state.refusal(enroll("u", "a")), Refusal::Revoked);
-        state.event(Command::RevokeToken { id: token });
+        assert_eq!(state.refusal(enroll("u", "a")), ControlRefusal::Revoked);
+        state.event(ControlOperation::RevokeToken { id: token });
         assert!(
             state
                 .replicated
@@ -251,8 +253,8 @@ fn a_gone_host_can_be_evicted_while_its_token_exists() {
 fn no_command_gives_an_ephemeral_host_a_vote() {
     for mut state in POLICIES.map(cluster) {
         let node = join(&mut state, "a");
-        let mut commands = vec![
-            Command::AddVoter { node },
+        let mut operations = vec![
+            ControlOperation::AddVoter { node },
             proven(Enrollment {
                 voter: true,
                 ..enrollment_for("u", "b")
@@ -263,25 +265,28 @@ fn no_command_gives_an_ephemeral_host_a_vote() {
             permissions(&["host"], true),
             permissions(&["host", "region-eu"], false),
         ] {
-            commands.push(create("v", permissions.clone(), HOUR));
-            commands.push(Command::SetPermissions {
+            operations.push(create("v", permissions.clone(), HOUR));
+            operations.push(ControlOperation::SetPermissions {
                 key: key_of("a"),
                 permissions,
             });
         }
-        for command in commands {
+        for operation in operations {
             assert!(
-                matches!(state.refusal(command.clone()), Refusal::Invalid { .. }),
-                "{command:?}"
+                matches!(
+                    state.refusal(operation.clone()),
+                    ControlRefusal::Invalid { .. }
+                ),
+                "{operation:?}"
             );
         }
-        let update = Command::UpdateMember {
+        let update = ControlOperation::UpdateMember {
             node,
             roles: Vec::new(),
             voter_eligible: true,
             features: feature::known(),
         };
-        assert_eq!(state.refusal(update), Refusal::VoterNotAdmitted);
+        assert_eq!(state.refusal(update), ControlRefusal::VoterNotAdmitted);
     }
 }
 
@@ -291,7 +296,7 @@ fn the_time_until_a_host_is_forgotten_has_limits() {
     for time in [Duration::ZERO, Duration::MAX] {
         assert!(matches!(
             state.refusal(create("v", NodePermissions::default(), time)),
-            Refusal::Invalid { .. }
+            ControlRefusal::Invalid { .. }
         ));
     }
 }

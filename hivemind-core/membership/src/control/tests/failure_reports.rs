@@ -5,12 +5,13 @@ use std::time::Duration;
 use hivemind_types::ids::{BootNonce, NodeId, ProposalId};
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
-use hivemind_types::wire::command::{Command, Outcome, Refusal};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 
 use super::network::{Network, V1, V2, V3, V4};
 use super::with_voters as settings;
 use crate::control::health::failure_reports::FailureReports;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage};
 
 const LONG: Duration = Duration::from_secs(10);
@@ -268,7 +269,7 @@ fn a_restarting_member_is_removed_only_after_its_grace_period() {
     let mut net = six();
     net.propose_and_wait(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: H6,
             grace: Duration::from_secs(5),
         },
@@ -295,7 +296,7 @@ fn a_wrong_wall_clock_does_not_prolong_a_restart() {
     net.wall_clock.0 += 3_600_000;
     net.propose_and_wait(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: H6,
             grace: Duration::from_secs(5),
         },
@@ -370,7 +371,7 @@ fn old_events_are_compacted() {
     for seq in 1..=30 {
         net.propose_and_wait(
             V1,
-            Command::UpdateAddresses {
+            ControlOperation::UpdateAddresses {
                 node: V1,
                 seq,
                 addresses: Vec::new(),
@@ -567,7 +568,7 @@ fn refused_removals_do_not_count_toward_the_limit() {
             counter,
         };
         reports.propose(V4, id, Time::ZERO);
-        reports.proposal_decided(id, &Outcome::Refused(Refusal::Busy).into());
+        reports.proposal_decided(id, &ControlOutcome::Refused(ControlRefusal::Busy));
     }
 }
 

@@ -7,7 +7,7 @@ use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, NodeName};
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::{Command, Refusal};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{self, FeatureName, MAX_FEATURES};
 use hivemind_types::wire::member_info::MemberInfo;
@@ -15,6 +15,7 @@ use hivemind_types::wire::member_info::MemberInfo;
 use super::member_commands::StateHarness;
 use super::network::{V1, first_member, request, signed};
 use crate::control::state::snapshot_format;
+use crate::protocol::control_outcome::ControlRefusal;
 
 fn names(names: &[&str]) -> BTreeSet<FeatureName> {
     names
@@ -23,14 +24,14 @@ fn names(names: &[&str]) -> BTreeSet<FeatureName> {
         .collect()
 }
 
-fn on(name: &str) -> Command {
-    Command::EnableFeature {
+fn on(name: &str) -> ControlOperation {
+    ControlOperation::EnableFeature {
         feature: FeatureName::new(name).unwrap(),
     }
 }
 
-fn supports(node: NodeId, features: &[&str]) -> Command {
-    Command::UpdateMember {
+fn supports(node: NodeId, features: &[&str]) -> ControlOperation {
+    ControlOperation::UpdateMember {
         node,
         roles: Vec::new(),
         voter_eligible: true,
@@ -38,14 +39,14 @@ fn supports(node: NodeId, features: &[&str]) -> Command {
     }
 }
 
-fn join(name: &str, nonce: u64, features: &[&str]) -> Command {
+fn join(name: &str, nonce: u64, features: &[&str]) -> ControlOperation {
     let mut join_request = request(name, nonce);
     join_request.features = names(features);
     signed(join_request)
 }
 
-fn joined(state: &mut StateHarness, command: Command) -> NodeId {
-    match state.event(command) {
+fn joined(state: &mut StateHarness, operation: ControlOperation) -> NodeId {
+    match state.event(operation) {
         Some(Event::Joined { member, .. }) => member.node,
         other => panic!("not a join event: {other:?}"),
     }
@@ -60,7 +61,7 @@ fn a_feature_is_refused_while_a_member_does_not_support_it() {
     let mut state = open();
     let a = joined(&mut state, join("a", 1, &["slow-start"]));
     let b = joined(&mut state, join("b", 2, &[]));
-    let lacking = |names: &[&str]| Refusal::FeatureUnsupported {
+    let lacking = |names: &[&str]| ControlRefusal::FeatureUnsupported {
         feature: FeatureName::new("slow-start").unwrap(),
         members: names
             .iter()
@@ -88,7 +89,7 @@ fn a_feature_is_refused_while_a_member_does_not_support_it() {
     );
     assert!(matches!(
         state.refusal(on("other")),
-        Refusal::FeatureUnsupported { .. }
+        ControlRefusal::FeatureUnsupported { .. }
     ));
 }
 
@@ -97,7 +98,7 @@ fn a_node_without_an_enabled_feature_is_refused() {
     let mut state = open();
     state.event(supports(V1, &["x", "y"]));
     state.event(on("x"));
-    let lacks = Refusal::MissingFeatures {
+    let lacks = ControlRefusal::MissingFeatures {
         features: names(&["x"]).into_iter().collect(),
     };
     assert_eq!(state.refusal(join("old", 1, &["y"])), lacks);
@@ -106,7 +107,7 @@ fn a_node_without_an_enabled_feature_is_refused() {
     joined(&mut state, join("new", 2, &["x", "z"]));
     assert!(matches!(
         state.refusal(supports(NodeId::new(1, 99), &["x"])),
-        Refusal::NotAMember { .. }
+        ControlRefusal::NotAMember { .. }
     ));
 }
 
@@ -121,11 +122,11 @@ fn unchanged_features_produce_no_event_and_too_many_are_refused() {
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     assert!(matches!(
         state.refusal(supports(V1, &many)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     assert!(matches!(
         state.refusal(join("a", 1, &many)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     state.event(supports(V1, &many[..MAX_FEATURES]));
     for name in &many[..MAX_FEATURES] {
@@ -133,7 +134,7 @@ fn unchanged_features_produce_no_event_and_too_many_are_refused() {
     }
     assert!(matches!(
         state.refusal(on("one-more")),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
 }
 
@@ -166,11 +167,16 @@ fn features_are_in_snapshots_and_in_every_scope() {
 fn a_command_is_refused_until_its_feature_is_enabled() {
     let mut state = open();
     state.event(supports(V1, &["x"]));
-    let require =
-        |state: &StateHarness, feature| state.replicated.cluster_state.require_feature(feature);
+    let require = |state: &StateHarness, feature| {
+        state
+            .replicated
+            .cluster_state
+            .require_feature(feature)
+            .map_err(ControlRefusal::from)
+    };
     assert_eq!(
         require(&state, Some("x")),
-        Err(Refusal::FeatureDisabled {
+        Err(ControlRefusal::FeatureDisabled {
             feature: FeatureName::new("x").unwrap()
         })
     );

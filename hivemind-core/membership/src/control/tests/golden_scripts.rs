@@ -9,18 +9,20 @@ use std::time::Duration;
 
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 
 use super::joint_changes::until_joint;
 use super::network::{Network, V1, raft, request, signed};
-use crate::control::ControlOutput;
+use crate::control::Output;
+use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::message;
+use crate::protocol::node_message::ControlGroupMessage;
 use crate::storage::{RaftWrite, Write};
 
-pub(super) fn describe_message(message: &message::ControlMessage) -> String {
+pub(super) fn describe_message(message: &ControlGroupMessage) -> String {
     match message {
-        message::ControlMessage::Raft(_) => {
+        ControlGroupMessage::Raft(_) => {
             let raft = raft(message).expect("a valid Raft message");
             let mut text = format!("{:?} term {}", raft.get_msg_type(), raft.term);
             for (name, value) in [
@@ -48,20 +50,20 @@ pub(super) fn describe_message(message: &message::ControlMessage) -> String {
             }
             text
         }
-        message::ControlMessage::Forward(proposal) => format!("forward #{}", proposal.id.counter),
-        message::ControlMessage::Outcome { id, outcome } => format!(
+        ControlGroupMessage::Forward(proposal) => format!("forward #{}", proposal.id.counter),
+        ControlGroupMessage::Outcome { id, outcome } => format!(
             "outcome of {}#{}: {}",
             id.node,
             id.counter,
             describe_outcome(outcome)
         ),
-        message::ControlMessage::ReadIndex { id } => format!("read-index #{}", id.counter),
-        message::ControlMessage::ReadIndexResponse {
+        ControlGroupMessage::ReadIndex { id } => format!("read-index #{}", id.counter),
+        ControlGroupMessage::ReadIndexResponse {
             id,
             index,
             raft_index: _,
         } => format!("read {}#{} at {index:?}", id.node, id.counter),
-        message::ControlMessage::SnapshotChunk(part) => {
+        ControlGroupMessage::SnapshotChunk(part) => {
             let metadata = raft(message)
                 .map(|head| head.get_snapshot().get_metadata().clone())
                 .unwrap_or_default();
@@ -74,13 +76,11 @@ pub(super) fn describe_message(message: &message::ControlMessage) -> String {
                 part.total
             )
         }
-        message::ControlMessage::SnapshotChunkRequest(want) => {
+        ControlGroupMessage::SnapshotChunkRequest(want) => {
             format!("requests snapshot chunk at {}", want.offset)
         }
-        message::ControlMessage::Query { .. } | message::ControlMessage::Answer { .. } => {
-            "query".into()
-        }
-        message::ControlMessage::NotInGroup { raft_index } => {
+        ControlGroupMessage::Query { .. } | ControlGroupMessage::Answer { .. } => "query".into(),
+        ControlGroupMessage::NotInGroup { raft_index } => {
             format!("not in group at {raft_index}")
         }
     }
@@ -98,17 +98,17 @@ pub(super) fn describe_membership_message(message: &message::MembershipMessage) 
     }
 }
 
-fn describe_outcome(outcome: &Outcome) -> String {
+fn describe_outcome(outcome: &ControlOutcome) -> String {
     match outcome {
-        Outcome::Committed { position } => format!("committed at {position}"),
-        Outcome::Refused(refusal) => format!("refused: {refusal:?}"),
-        Outcome::OutcomeUnknown => "unknown".into(),
+        ControlOutcome::Committed { position } => format!("committed at {position}"),
+        ControlOutcome::Refused(refusal) => format!("refused: {refusal:?}"),
+        ControlOutcome::OutcomeUnknown => "unknown".into(),
     }
 }
 
-pub(super) fn describe_output(output: &ControlOutput) -> String {
+pub(super) fn describe_output(output: &Output) -> String {
     match output {
-        ControlOutput::Persist { number, writes } => {
+        Output::Persist { number, writes } => {
             format!(
                 "persists {number}: {}",
                 writes
@@ -118,7 +118,7 @@ pub(super) fn describe_output(output: &ControlOutput) -> String {
                     .join(", ")
             )
         }
-        ControlOutput::Committed { events } => {
+        Output::Committed { events } => {
             let events: Vec<String> = events
                 .iter()
                 .map(|logged| {
@@ -131,7 +131,7 @@ pub(super) fn describe_output(output: &ControlOutput) -> String {
                 .collect();
             format!("commits {}", events.join("; "))
         }
-        ControlOutput::SnapshotInstalled {
+        Output::SnapshotInstalled {
             cluster_state,
             tail,
         } => {
@@ -141,24 +141,24 @@ pub(super) fn describe_output(output: &ControlOutput) -> String {
                 tail.len()
             )
         }
-        ControlOutput::Outcome { id, outcome } => {
+        Output::Outcome { id, outcome } => {
             format!("#{}: {}", id.counter, describe_outcome(outcome))
         }
-        ControlOutput::ReadIndex { id, index } => format!("#{} readable at {index:?}", id.counter),
-        ControlOutput::LeaderHeartbeat(leader_heartbeat) => {
+        Output::ReadIndex { id, index } => format!("#{} readable at {index:?}", id.counter),
+        Output::LeaderHeartbeat(leader_heartbeat) => {
             format!(
                 "leader heartbeat {}/{}",
                 leader_heartbeat.term, leader_heartbeat.count
             )
         }
-        ControlOutput::LeaderChanged { leader, term } => match leader {
+        Output::LeaderChanged { leader, term } => match leader {
             Some(leader) => format!("sees leader {leader} in term {term}"),
             None => format!("sees no leader in term {term}"),
         },
-        ControlOutput::Probe { suspect } => format!("probes {suspect}"),
-        ControlOutput::EntriesForgotten => "has forgotten entries".into(),
-        ControlOutput::RemovedFromGroup => "is removed from the group".into(),
-        ControlOutput::UnknownData(data) => format!("does not know {data}"),
+        Output::Probe { suspect } => format!("probes {suspect}"),
+        Output::EntriesForgotten | Output::OtherHistory => "has forgotten entries".into(),
+        Output::RemovedFromGroup => "is removed from the group".into(),
+        Output::UnknownData(data) => format!("does not know {data}"),
     }
 }
 
@@ -264,7 +264,7 @@ impl Script {
             ["leave", name, "through", voter] => {
                 self.net().propose(
                     node(voter),
-                    Command::Leave {
+                    ControlOperation::Leave {
                         node: node(name),
                         reason: LeaveReason::Requested,
                     },

@@ -12,14 +12,16 @@ use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Enrollment, SignedEnrollment};
-use hivemind_types::wire::command::{Command, Outcome, Proposal, Refusal};
+use hivemind_types::wire::command::Proposal;
+use hivemind_types::wire::control_operation::ControlOperation;
 use protobuf::Message as _;
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
 
 use super::network::{self, Network, V1, V2, V3, key_of, request, signed};
 use crate::fixture::FakeKeys;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::STREAM_LIMIT;
-use crate::protocol::message;
+use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 
 const KINDS: [MessageType; 19] = [
     MessageType::MsgHup,
@@ -110,8 +112,8 @@ fn random(rng: &mut Rng, from: NodeId, to: NodeId) -> Message {
     message
 }
 
-fn wrap(message: &Message) -> message::ControlMessage {
-    message::ControlMessage::Raft(message.write_to_bytes().unwrap().into())
+fn wrap(message: &Message) -> ControlGroupMessage {
+    ControlGroupMessage::Raft(message.write_to_bytes().unwrap().into())
 }
 
 #[test]
@@ -153,7 +155,7 @@ fn altered_messages_never_panic() {
             .collect();
         for _ in 0..3000 {
             let (from, to, real) = &sent[usize::try_from(rng.below(sent.len() as u64)).unwrap()];
-            let message::Message::Control(real) = real else {
+            let NodeMessage::Control(real) = real else {
                 unreachable!("the control plane only sends its own messages")
             };
             let Some(mut message) = network::raft(real) else {
@@ -181,17 +183,17 @@ fn invalid_bytes_are_dropped_and_counted() {
         let bytes: Vec<u8> = (0..length)
             .map(|_| u8::try_from(rng.below(256)).unwrap())
             .collect();
-        net.deliver(V2, V1, message::ControlMessage::Raft(bytes.into()));
+        net.deliver(V2, V1, ControlGroupMessage::Raft(bytes.into()));
     }
     net.deliver(
         V2,
         V1,
-        message::ControlMessage::Raft(Bytes::from(vec![0x0b; STREAM_LIMIT])),
+        ControlGroupMessage::Raft(Bytes::from(vec![0x0b; STREAM_LIMIT])),
     );
     net.deliver(
         V2,
         V1,
-        message::ControlMessage::Raft(Bytes::from(vec![0; STREAM_LIMIT + 1])),
+        ControlGroupMessage::Raft(Bytes::from(vec![0; STREAM_LIMIT + 1])),
     );
     assert!(net.dropped_frames(V1) >= 600, "{}", net.dropped_frames(V1));
     assert_eq!(net.leader(), Some(V1));
@@ -215,7 +217,7 @@ fn messages_from_former_members_or_with_a_false_sender_are_dropped() {
     let joined = net.join("a");
     net.propose_and_wait(
         V1,
-        Command::Leave {
+        ControlOperation::Leave {
             node: joined,
             reason: hivemind_types::wire::event::LeaveReason::Requested,
         },
@@ -235,7 +237,7 @@ fn answers_from_a_node_that_is_not_a_voter_are_dropped() {
     net.deliver(
         member,
         V3,
-        message::ControlMessage::ReadIndexResponse {
+        ControlGroupMessage::ReadIndexResponse {
             id: read,
             index: Some(hivemind_types::ids::Index(0)),
             raft_index: 0,
@@ -244,9 +246,9 @@ fn answers_from_a_node_that_is_not_a_voter_are_dropped() {
     net.deliver(
         member,
         V3,
-        message::ControlMessage::Outcome {
+        ControlGroupMessage::Outcome {
             id,
-            outcome: Outcome::OutcomeUnknown,
+            outcome: ControlOutcome::OutcomeUnknown,
         },
     );
     assert_eq!(net.dropped_frames(V3), 2);
@@ -320,9 +322,12 @@ fn an_enrollment_with_an_unknown_token_never_enters_the_log() {
         channel: Digest256::default(),
     };
     let signed = SignedEnrollment::new(enrollment, &token, &FakeKeys(key_of("stranger")));
-    let outcome = net.propose_and_wait(V2, Command::Enroll(signed.into()));
+    let outcome = net.propose_and_wait(V2, ControlOperation::Enroll(signed.into()));
     assert!(
-        matches!(outcome, Outcome::Refused(Refusal::NoSuchToken)),
+        matches!(
+            outcome,
+            ControlOutcome::Refused(ControlRefusal::NoSuchToken)
+        ),
         "{outcome:?}"
     );
     assert_eq!(
@@ -345,14 +350,14 @@ fn one_member_cannot_exhaust_the_pending_proposals() {
             boot: BootNonce(1),
             counter,
         };
-        let command = Command::AnnounceRestart {
+        let command = ControlOperation::AnnounceRestart {
             node: member,
             grace: Duration::from_secs(1),
         };
         net.deliver(
             member,
             V1,
-            message::ControlMessage::Forward(Proposal {
+            ControlGroupMessage::Forward(Proposal {
                 id,
                 time: Timestamp(0),
                 command,

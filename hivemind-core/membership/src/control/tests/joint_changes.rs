@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4};
 use super::read_rounds::is_confirmed_at_once;
+use crate::protocol::control_outcome::ControlOutcome;
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -121,7 +122,7 @@ fn a_leaving_voter_is_replaced_first() {
     let mut net = of(1, 4);
     let proposed = net.propose(
         V2,
-        Command::Leave {
+        ControlOperation::Leave {
             node: V3,
             reason: LeaveReason::Requested,
         },
@@ -138,7 +139,7 @@ fn a_leaving_voter_is_replaced_first() {
     }
     assert!(matches!(
         net.outcome(proposed),
-        Some(Outcome::Committed { .. })
+        Some(ControlOutcome::Committed { .. })
     ));
     assert_eq!(net.voters(V1), [V1, V2, V4]);
     assert!(
@@ -152,12 +153,15 @@ fn a_leaving_leader_is_replaced_by_the_new_leader() {
     let mut net = of(1, 4);
     let outcome = net.propose_and_wait(
         V1,
-        Command::Leave {
+        ControlOperation::Leave {
             node: V1,
             reason: LeaveReason::Requested,
         },
     );
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     let leader = net.leader().unwrap();
     assert_eq!(
         (net.voters(leader), leader == V1),
@@ -173,12 +177,15 @@ fn a_leave_waits_for_a_replacement_for_a_limited_time() {
     let begin = net.now;
     let outcome = net.propose_and_wait(
         V2,
-        Command::Leave {
+        ControlOperation::Leave {
             node: V3,
             reason: LeaveReason::Requested,
         },
     );
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     assert_eq!(net.voters(V1), [V1, V2], "there was no replacement");
     assert!(net.now.since(begin) >= net.settings.raft.proposal_timeout / 2);
 }
@@ -232,7 +239,7 @@ fn a_joint_configuration_needs_a_majority_of_both_sets() {
     );
     let proposed = net.propose(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: V1,
             grace: Duration::from_secs(1),
         },
@@ -240,7 +247,7 @@ fn a_joint_configuration_needs_a_majority_of_both_sets() {
     net.run(Duration::from_secs(8));
     assert!(!matches!(
         net.outcome(proposed),
-        Some(Outcome::Committed { .. })
+        Some(ControlOutcome::Committed { .. })
     ));
     net.restart(V2);
     net.until(

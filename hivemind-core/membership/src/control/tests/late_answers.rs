@@ -1,4 +1,4 @@
-//! Answers that arrive late must not confirm a later request.
+//! Responses that arrive late must not confirm a later request.
 
 use std::time::Duration;
 
@@ -6,17 +6,17 @@ use hivemind_types::ids::NodeId;
 use raft::eraftpb::MessageType;
 
 use super::network::{Network, V1, V2, V3, raft};
-use crate::protocol::message::{ControlMessage, Message};
+use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 
-/// The first answer of a follower to the heartbeat of a read.
-fn confirmation(net: &Network, follower: NodeId) -> ControlMessage {
-    let is_confirmation = |message: &ControlMessage| {
+/// The first response of a follower to the heartbeat of a read.
+fn confirmation(net: &Network, follower: NodeId) -> ControlGroupMessage {
+    let is_confirmation = |message: &ControlGroupMessage| {
         raft(message).is_some_and(|raft| {
             raft.get_msg_type() == MessageType::MsgHeartbeatResponse && !raft.context.is_empty()
         })
     };
     let found = net.sent().find_map(|(from, _, message)| match message {
-        Message::Control(message) if from == follower && is_confirmation(message) => {
+        NodeMessage::Control(message) if from == follower && is_confirmation(message) => {
             Some(message.clone())
         }
         _ => None,
@@ -28,9 +28,9 @@ fn confirmation(net: &Network, follower: NodeId) -> ControlMessage {
 fn a_late_confirmation_of_a_repeated_read_does_not_confirm_a_later_read() {
     let mut net = Network::of_voters(1, 3);
     net.log = Some(Vec::new());
-    // The followers confirm a read of v2, but their answers are on their way for a long time.
+    // The followers confirm a read of v2, but their responses are on their way for a long time.
     net.cut.extend([(V2, V1), (V3, V1)]);
-    let repeated = ControlMessage::ReadIndex { id: net.id(V2) };
+    let repeated = ControlGroupMessage::ReadIndex { id: net.id(V2) };
     net.deliver(V2, V1, repeated.clone());
     net.run(Duration::from_millis(5));
     let first = confirmation(&net, V2);

@@ -6,19 +6,24 @@ use bytes::Bytes;
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
-use hivemind_types::wire::command::Outcome;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState};
 
 use super::network::{Network, V1, V2, V3, key_of, request, signed};
 use crate::control::{ControlPlane, RecoverError};
 use crate::fixture::TestContext;
+use crate::protocol::control_outcome::ControlOutcome;
 use crate::storage::{RaftEntry, RecoveredRaftLog};
 
 const LONG: Duration = Duration::from_secs(10);
 
 fn recover(node: NodeId, log: &RecoveredRaftLog) -> Result<ControlPlane, RecoverError> {
-    ControlPlane::recover(node, log, 1, &mut TestContext::new(node.counter()).ctx())
+    ControlPlane::recover(
+        node,
+        log,
+        1,
+        &mut TestContext::with_transmit_queue(node.counter()).ctx(),
+    )
 }
 
 /// The log of a voter with some entries after its snapshot.
@@ -69,7 +74,7 @@ fn acknowledged_commands_survive_a_restart_of_all_voters() {
         for nonce in 1..=5 {
             assert!(matches!(
                 net.propose_and_wait(V1, signed(request(&format!("a{nonce}"), nonce))),
-                Outcome::Committed { .. }
+                ControlOutcome::Committed { .. }
             ));
         }
         for voter in [V1, V2, V3] {
@@ -213,7 +218,7 @@ fn a_voter_without_its_log_does_not_vote() {
     net.partition(&[V2], &[V1, V3]);
     assert!(matches!(
         net.propose_and_wait(V1, signed(request("a", 5))),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
     net.crash(V3);
     net.crash(V1);

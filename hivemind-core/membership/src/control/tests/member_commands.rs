@@ -10,7 +10,7 @@ use hivemind_types::ids::{
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::AdmissionPolicy;
-use hivemind_types::wire::command::{Command, MAX_RESTART_GRACE, Outcome, Proposal, Refusal};
+use hivemind_types::wire::command::{MAX_RESTART_GRACE, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_types::wire::member_info::{JoinRequest, MAX_ADDRESSES};
@@ -21,6 +21,7 @@ use crate::control::state::stored_events::MAX_TAIL_BYTES;
 use crate::control::state::voters::JointChange;
 use crate::control::state::{ReplicatedState, snapshot_format};
 use crate::fixture::FakeKeys;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 pub(super) struct StateHarness {
     pub(super) replicated: ReplicatedState,
@@ -53,7 +54,7 @@ impl StateHarness {
         }
     }
 
-    fn proposal(&mut self, command: Command) -> Proposal<ControlOperation> {
+    fn proposal(&mut self, operation: ControlOperation) -> Proposal<ControlOperation> {
         self.counter += 1;
         self.time += 1;
         Proposal {
@@ -63,42 +64,45 @@ impl StateHarness {
                 counter: self.counter,
             },
             time: Timestamp(self.time),
-            command: command.into(),
+            command: operation,
         }
     }
 
-    fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, Outcome) {
+    fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, ControlOutcome) {
         let (events, outcome) = self
             .replicated
             .apply(proposal, &FakeKeys(PublicKey([1; 32])));
         (
             events.first().map(|logged| logged.event().unwrap()),
-            outcome.into(),
+            outcome,
         )
     }
 
-    fn apply(&mut self, command: Command) -> (Option<Event>, Outcome) {
-        let proposal = self.proposal(command);
+    fn apply(&mut self, operation: ControlOperation) -> (Option<Event>, ControlOutcome) {
+        let proposal = self.proposal(operation);
         self.take(&proposal)
     }
 
     /// Applies a command that must succeed, and returns its event.
-    pub(super) fn event(&mut self, command: Command) -> Option<Event> {
-        let (event, outcome) = self.apply(command);
-        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    pub(super) fn event(&mut self, operation: ControlOperation) -> Option<Event> {
+        let (event, outcome) = self.apply(operation);
+        assert!(
+            matches!(outcome, ControlOutcome::Committed { .. }),
+            "{outcome:?}"
+        );
         event
     }
 
-    pub(super) fn refusal(&mut self, command: Command) -> Refusal {
+    pub(super) fn refusal(&mut self, operation: ControlOperation) -> ControlRefusal {
         let before = self.replicated.cluster_state.clone();
-        let (event, outcome) = self.apply(command);
+        let (event, outcome) = self.apply(operation);
         assert_eq!(
             (event, &before),
             (None, &self.replicated.cluster_state),
             "a refused command changes nothing"
         );
         match outcome {
-            Outcome::Refused(refusal) => refusal,
+            ControlOutcome::Refused(refusal) => refusal,
             other => panic!("not refused: {other:?}"),
         }
     }
@@ -126,7 +130,7 @@ pub(super) fn complex_state() -> ReplicatedState {
         state.event(signed(request(&format!("a{number}"), number)));
     }
     for number in 10..20 {
-        state.event(Command::AnnounceRestart {
+        state.event(ControlOperation::AnnounceRestart {
             node: NodeId::new(1, number),
             grace: Duration::from_secs(number),
         });
@@ -146,11 +150,11 @@ pub(super) fn complex_state() -> ReplicatedState {
     state.replicated
 }
 
-pub(super) fn leave(node: NodeId, reason: LeaveReason) -> Command {
-    Command::Leave { node, reason }
+pub(super) fn leave(node: NodeId, reason: LeaveReason) -> ControlOperation {
+    ControlOperation::Leave { node, reason }
 }
 
-pub(super) fn failed(node: NodeId) -> Command {
+pub(super) fn failed(node: NodeId) -> ControlOperation {
     leave(
         node,
         LeaveReason::Failed {
@@ -201,7 +205,7 @@ fn a_name_belongs_to_its_key() {
     let name = NodeName::new("a").unwrap();
     assert_eq!(
         state.refusal(signed(thief)),
-        Refusal::NameInUse {
+        ControlRefusal::NameInUse {
             name,
             owner: key_of("a")
         }
@@ -231,7 +235,10 @@ fn a_replayed_join_request_does_not_end_a_later_membership() {
     state.event(signed(replacing(NodeId::new(1, 3), request("a", 7))));
     state.replicated.join_grants.granted = BoundedMap::default();
     for join in recorded {
-        assert_eq!(state.refusal(join), Refusal::StillMember { node: present });
+        assert_eq!(
+            state.refusal(join),
+            ControlRefusal::StillMember { node: present }
+        );
     }
 }
 
@@ -280,7 +287,7 @@ fn the_membership_of_a_learner_is_not_replaced() {
     assert!(state.change(V2, VotingStatus::Learner));
     assert_eq!(
         state.refusal(signed(replacing(V2, request("a", 6)))),
-        Refusal::StillVoter { node: V2 }
+        ControlRefusal::StillVoter { node: V2 }
     );
     assert!(state.change(V2, VotingStatus::None));
     assert!(
@@ -304,13 +311,13 @@ fn node_ids_are_never_reused() {
 #[test]
 fn an_altered_join_request_is_refused() {
     let mut state = StateHarness::new();
-    let Command::Join(mut join) = signed(request("a", 5)) else {
+    let ControlOperation::Join(mut join) = signed(request("a", 5)) else {
         unreachable!()
     };
     join.request.voter_eligible = false;
     assert!(matches!(
-        state.refusal(Command::Join(join)),
-        Refusal::Invalid { .. }
+        state.refusal(ControlOperation::Join(join)),
+        ControlRefusal::Invalid { .. }
     ));
 }
 
@@ -321,7 +328,7 @@ fn a_join_request_with_too_many_addresses_is_refused() {
     join_request.addresses = vec!["127.0.0.1:1".parse().unwrap(); MAX_ADDRESSES + 1];
     assert!(matches!(
         state.refusal(signed(join_request)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
 }
 
@@ -334,10 +341,13 @@ fn an_evicted_key_can_never_join_again() {
     state.event(leave(NodeId::new(1, 3), LeaveReason::Requested));
     assert_eq!(
         state.refusal(signed(request("a", 5))),
-        Refusal::Revoked,
+        ControlRefusal::Revoked,
         "an old grant does not help"
     );
-    assert_eq!(state.refusal(signed(request("a", 7))), Refusal::Revoked);
+    assert_eq!(
+        state.refusal(signed(request("a", 7))),
+        ControlRefusal::Revoked
+    );
     assert!(state.event(signed(request("b", 8))).is_some());
 }
 
@@ -345,24 +355,24 @@ fn an_evicted_key_can_never_join_again() {
 fn commands_about_unknown_members_are_refused() {
     let mut state = StateHarness::new();
     let nobody = NodeId::new(1, 99);
-    let refusal = Refusal::NotAMember { node: nobody };
+    let refusal = ControlRefusal::NotAMember { node: nobody };
     assert_eq!(
         state.refusal(leave(nobody, LeaveReason::Requested)),
         refusal
     );
     assert_eq!(
-        state.refusal(Command::AnnounceRestart {
+        state.refusal(ControlOperation::AnnounceRestart {
             node: nobody,
             grace: Duration::ZERO
         }),
         refusal
     );
     assert_eq!(
-        state.refusal(Command::FinishRestart { node: nobody }),
+        state.refusal(ControlOperation::FinishRestart { node: nobody }),
         refusal
     );
     assert_eq!(
-        state.refusal(Command::UpdateAddresses {
+        state.refusal(ControlOperation::UpdateAddresses {
             node: nobody,
             seq: 1,
             addresses: Vec::new()
@@ -375,11 +385,14 @@ fn commands_about_unknown_members_are_refused() {
 fn a_restarting_member_does_not_count_as_failed() {
     let mut state = StateHarness::new();
     state.event(signed(request("a", 5)));
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: V2,
         grace: Duration::from_secs(10),
     });
-    assert_eq!(state.refusal(failed(V2)), Refusal::Restarting { node: V2 });
+    assert_eq!(
+        state.refusal(failed(V2)),
+        ControlRefusal::Restarting { node: V2 }
+    );
     state.time += 10_000;
     assert!(state.event(failed(V2)).is_some());
 }
@@ -388,15 +401,18 @@ fn a_restarting_member_does_not_count_as_failed() {
 fn a_member_can_fail_again_after_its_restart() {
     let mut state = StateHarness::new();
     state.event(signed(request("a", 5)));
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: V2,
         grace: Duration::from_secs(10),
     });
     assert_eq!(
-        state.event(Command::FinishRestart { node: V2 }),
+        state.event(ControlOperation::FinishRestart { node: V2 }),
         Some(Event::Restarted { node: V2 })
     );
-    assert_eq!(state.event(Command::FinishRestart { node: V2 }), None);
+    assert_eq!(
+        state.event(ControlOperation::FinishRestart { node: V2 }),
+        None
+    );
     assert!(state.event(failed(V2)).is_some());
 }
 
@@ -405,8 +421,8 @@ fn the_grace_period_of_a_restart_has_a_limit() {
     let mut state = StateHarness::new();
     let grace = MAX_RESTART_GRACE + Duration::from_millis(1);
     assert!(matches!(
-        state.refusal(Command::AnnounceRestart { node: V1, grace }),
-        Refusal::Invalid { .. }
+        state.refusal(ControlOperation::AnnounceRestart { node: V1, grace }),
+        ControlRefusal::Invalid { .. }
     ));
 }
 
@@ -414,36 +430,42 @@ fn the_grace_period_of_a_restart_has_a_limit() {
 fn the_log_clock_never_goes_back() {
     let mut state = StateHarness::new();
     state.event(signed(request("a", 5)));
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: V2,
         grace: Duration::from_secs(10),
     });
     state.time = 1;
-    assert_eq!(state.refusal(failed(V2)), Refusal::Restarting { node: V2 });
+    assert_eq!(
+        state.refusal(failed(V2)),
+        ControlRefusal::Restarting { node: V2 }
+    );
     assert!(state.replicated.log_time > Timestamp(1000));
 }
 
 #[test]
 fn older_addresses_never_replace_newer_ones() {
     let mut state = StateHarness::new();
-    let to = |seq, port: u16| Command::UpdateAddresses {
+    let to = |seq, port: u16| ControlOperation::UpdateAddresses {
         node: V1,
         seq,
         addresses: vec![([127, 0, 0, 1], port).into()],
     };
     assert!(state.event(to(2, 2)).is_some());
-    assert_eq!(state.refusal(to(2, 3)), Refusal::Outdated);
-    assert_eq!(state.refusal(to(1, 1)), Refusal::Outdated);
+    assert_eq!(state.refusal(to(2, 3)), ControlRefusal::Outdated);
+    assert_eq!(state.refusal(to(1, 1)), ControlRefusal::Outdated);
     assert_eq!(
         state.replicated.cluster_state.member(V1).unwrap().addresses,
         vec![([127, 0, 0, 1], 2).into()]
     );
-    let many = Command::UpdateAddresses {
+    let many = ControlOperation::UpdateAddresses {
         node: V1,
         seq: 9,
         addresses: vec![([127, 0, 0, 1], 2).into(); MAX_ADDRESSES + 1],
     };
-    assert!(matches!(state.refusal(many), Refusal::Invalid { .. }));
+    assert!(matches!(
+        state.refusal(many),
+        ControlRefusal::Invalid { .. }
+    ));
 }
 
 #[test]
@@ -453,14 +475,14 @@ fn events_are_only_compacted_below_a_higher_floor() {
         state.event(signed(request(&format!("a{nonce}"), nonce)));
     }
     assert_eq!(
-        state.refusal(Command::AdvanceEpoch { floor: Index(1) }),
-        Refusal::Outdated
+        state.refusal(ControlOperation::AdvanceEpoch { floor: Index(1) }),
+        ControlRefusal::Outdated
     );
     assert!(matches!(
-        state.refusal(Command::AdvanceEpoch { floor: Index(6) }),
-        Refusal::Invalid { .. }
+        state.refusal(ControlOperation::AdvanceEpoch { floor: Index(6) }),
+        ControlRefusal::Invalid { .. }
     ));
-    let event = state.event(Command::AdvanceEpoch { floor: Index(4) });
+    let event = state.event(ControlOperation::AdvanceEpoch { floor: Index(4) });
     assert_eq!(
         event,
         Some(Event::EpochAdvanced {
@@ -483,7 +505,7 @@ fn events_are_only_compacted_below_a_higher_floor() {
 fn the_latest_events_have_a_maximum_size() {
     let mut state = StateHarness::new();
     for seq in 1..=2000 {
-        state.event(Command::UpdateAddresses {
+        state.event(ControlOperation::UpdateAddresses {
             node: V1,
             seq,
             addresses: vec!["[fd00::1]:65000".parse().unwrap(); MAX_ADDRESSES],
@@ -519,7 +541,10 @@ fn an_invalid_configuration_change_is_ignored() {
         "not a member"
     );
     assert!(state.change(V2, VotingStatus::Learner) && state.change(V2, VotingStatus::Voter));
-    assert_eq!(state.refusal(failed(V2)), Refusal::StillVoter { node: V2 });
+    assert_eq!(
+        state.refusal(failed(V2)),
+        ControlRefusal::StillVoter { node: V2 }
+    );
     assert!(state.change(V1, VotingStatus::None));
     assert!(
         !state.change(V2, VotingStatus::None),
@@ -533,7 +558,7 @@ fn a_snapshot_restores_the_same_state() {
     state.event(signed(request("a", 5)));
     state.event(signed(request("b", 6)));
     state.event(leave(V2, LeaveReason::Evicted));
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: NodeId::new(1, 3),
         grace: Duration::from_secs(10),
     });
@@ -621,7 +646,7 @@ fn a_removed_voter_stays_until_the_joint_configuration_ends() {
     );
     assert_eq!(
         state.refusal(leave(V1, LeaveReason::Requested)),
-        Refusal::StillVoter { node: V1 }
+        ControlRefusal::StillVoter { node: V1 }
     );
     assert!(
         !state.change(V1, VotingStatus::None),

@@ -12,18 +12,20 @@ use hivemind_raft::StateMachine;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{ClusterId, Index, NodeId, ProposalId};
+use hivemind_types::rng::Rng;
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
-use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::event::LogEvent;
 
 use super::golden_scripts::{describe_membership_message, describe_message, describe_output};
 use crate::context::Context;
 use crate::context::timers::Timer;
-use crate::control::{ControlOutput, ControlPlane};
+use crate::control::{ControlPlane, Output};
 use crate::fixture::bootstrap;
+use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::frame::Header;
-use crate::protocol::message::{ControlMessage, MembershipMessage, Message};
+use crate::protocol::message::MembershipMessage;
+use crate::protocol::node_message::{ControlGroupMessage, NodeFrame, NodeMessage};
 use crate::storage::Write;
 use crate::test_network::{Action, Subsystem, TestNetwork};
 pub(super) use actions::raft;
@@ -53,7 +55,7 @@ pub(super) struct Node {
     /// Other nodes may break the invariants because of this one.
     pub(super) is_malicious: bool,
     pub(super) events: Vec<LogEvent>,
-    pub(super) outcomes: BTreeMap<ProposalId, Outcome>,
+    pub(super) outcomes: BTreeMap<ProposalId, ControlOutcome>,
     pub(super) reads: BTreeMap<ProposalId, Option<Index>>,
     pub(super) heartbeats: u64,
     /// The node's view of the cluster when it became a learner.
@@ -67,18 +69,18 @@ pub(super) struct Node {
 }
 
 impl Node {
-    fn receive(&mut self, from: NodeId, message: ControlMessage, ctx: &mut Context<'_>) {
+    fn receive(&mut self, from: NodeId, message: ControlGroupMessage, ctx: &mut Context<'_>) {
         match (&mut self.control, message) {
             (Some(control), message) => {
                 control.record_frame(from, false, ctx);
-                control.handle_message(from, message, ctx);
+                control.handle_group_message(from, message, ctx);
             }
-            (None, ControlMessage::Outcome { id, outcome }) => {
+            (None, ControlGroupMessage::Outcome { id, outcome }) => {
                 drop(self.outcomes.insert(id, outcome))
             }
             (
                 None,
-                ControlMessage::ReadIndexResponse {
+                ControlGroupMessage::ReadIndexResponse {
                     id,
                     index,
                     raft_index: _,
@@ -112,12 +114,12 @@ impl Node {
 }
 
 impl Subsystem for Node {
-    type Output = ControlOutput;
+    type Output = Output;
 
-    fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
+    fn handle_message(&mut self, sender: &Header, message: NodeMessage, ctx: &mut Context<'_>) {
         match message {
-            Message::Control(message) => self.receive(sender.from, message, ctx),
-            Message::Membership(message) => self.receive_membership(sender.from, message, ctx),
+            NodeMessage::Control(message) => self.receive(sender.from, message, ctx),
+            NodeMessage::Membership(message) => self.receive_membership(sender.from, message, ctx),
             other => panic!("the control plane does not send this: {other:?}"),
         }
     }
@@ -140,18 +142,18 @@ impl Subsystem for Node {
             .handle_persisted(number, ctx);
     }
 
-    fn poll_output(&mut self) -> Option<ControlOutput> {
-        self.control.as_mut()?.poll_output()
+    fn poll_output(&mut self) -> Option<Output> {
+        self.control.as_mut()?.next_output()
     }
 
-    fn handle_output(&mut self, output: ControlOutput, ctx: &mut Context<'_>) -> Option<u64> {
+    fn handle_output(&mut self, output: Output, ctx: &mut Context<'_>) -> Option<u64> {
         let node = ctx.node;
         match output {
-            ControlOutput::Persist { number, writes } if !self.disk_hangs => {
+            Output::Persist { number, writes } if !self.disk_hangs => {
                 self.writing.push_back(writes);
                 return Some(number);
             }
-            ControlOutput::Committed { events } => {
+            Output::Committed { events } => {
                 for event in events {
                     let expected = self
                         .events
@@ -161,7 +163,7 @@ impl Subsystem for Node {
                     self.events.push(event);
                 }
             }
-            ControlOutput::SnapshotInstalled {
+            Output::SnapshotInstalled {
                 cluster_state,
                 tail,
             } => {
@@ -172,26 +174,31 @@ impl Subsystem for Node {
                 );
                 self.events = tail;
             }
-            ControlOutput::Outcome { id, outcome } => {
+            Output::Outcome { id, outcome } => {
                 let earlier = self.outcomes.insert(id, outcome.clone());
                 assert!(
                     earlier.is_none(),
                     "{node}: one outcome for {id:?}, not {earlier:?} and {outcome:?}"
                 );
             }
-            ControlOutput::ReadIndex { id, index } => {
+            Output::ReadIndex { id, index } => {
                 let earlier = self.reads.insert(id, index);
                 assert_eq!(earlier, None, "{node}: one answer for a read");
             }
-            ControlOutput::LeaderHeartbeat(_) => self.heartbeats += 1,
-            ControlOutput::Probe { suspect } => self.probes.push(suspect),
-            ControlOutput::RemovedFromGroup => self.removed = true,
+            Output::LeaderHeartbeat(_) => self.heartbeats += 1,
+            Output::Probe { suspect } => self.probes.push(suspect),
+            Output::RemovedFromGroup => self.removed = true,
             // A random message may pretend this.
-            ControlOutput::EntriesForgotten => {}
-            ControlOutput::UnknownData(data) => self.unknown_data = Some(data),
-            ControlOutput::LeaderChanged { .. } | ControlOutput::Persist { .. } => {}
+            Output::EntriesForgotten | Output::OtherHistory => {}
+            Output::UnknownData(data) => self.unknown_data = Some(data),
+            Output::LeaderChanged { .. } | Output::Persist { .. } => {}
         }
         None
+    }
+
+    /// These nodes do not compare their replicas.
+    fn filter_outgoing(&mut self, _: NodeId, frame: &mut NodeFrame, _: &mut Rng) -> bool {
+        !matches!(frame.message, NodeMessage::Comparison { .. })
     }
 
     fn after_step(net: &mut Network) {
@@ -363,10 +370,10 @@ impl Network {
         let lines = log.map(|(time, node, action)| {
             let what = match action {
                 Action::Output(output) => describe_output(output),
-                Action::Send(to, Message::Control(message)) => {
+                Action::Send(to, NodeMessage::Control(message)) => {
                     format!("-> {to} {}", describe_message(message))
                 }
-                Action::Send(to, Message::Membership(message)) => {
+                Action::Send(to, NodeMessage::Membership(message)) => {
                     format!("-> {to} {}", describe_membership_message(message))
                 }
                 Action::Send(_, other) => {

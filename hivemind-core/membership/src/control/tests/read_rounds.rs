@@ -8,9 +8,9 @@ use protobuf::Message as _;
 use raft::eraftpb::{self, MessageType};
 
 use super::network::{Network, V1, V2, V3, V4, raft};
-use crate::protocol::message::{ControlMessage, Message};
+use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 
-/// Far below the time after which a read is repeated.
+/// Far below the time after which a read is retried.
 const SOON: Duration = Duration::from_millis(20);
 
 /// The voters have the feature `v0-1-3`, and the leader has timed its followers.
@@ -23,7 +23,7 @@ fn upgraded(voters: u64) -> Network {
             .unwrap()
             .enable_comparison();
     }
-    // A first comparison of the copies would add its own messages.
+    // A first comparison of the replicas would add its own messages.
     net.run(Duration::from_secs(3));
     recipients_of_read(&mut net, V1);
     net
@@ -39,8 +39,8 @@ fn recipients_of_read(net: &mut Network, reader: NodeId) -> Vec<NodeId> {
         "{}",
         net.last_lines()
     );
-    let is_regular = |message: &Message| {
-        let Message::Control(message) = message else {
+    let is_regular = |message: &NodeMessage| {
+        let NodeMessage::Control(message) = message else {
             return true;
         };
         let heartbeats = [MessageType::MsgHeartbeat, MessageType::MsgHeartbeatResponse];
@@ -75,12 +75,12 @@ pub(super) fn is_confirmed_at_once(
     net.deliver(
         NodeId::from_u64(request.from),
         V1,
-        ControlMessage::Raft(request.write_to_bytes().unwrap().into()),
+        ControlGroupMessage::Raft(request.write_to_bytes().unwrap().into()),
     );
     net.sent().any(|(_, _, message)| {
         matches!(
             message,
-            Message::Control(ControlMessage::ReadIndexResponse { index: Some(_), .. })
+            NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { index: Some(_), .. })
         )
     })
 }
@@ -106,7 +106,7 @@ fn a_follower_names_its_term_only_if_all_voters_understand_that() {
     assert_eq!(recipients_of_read(&mut net, V3), [V1, V2, V1, V3]);
     assert!(net.sent().any(|(_, _, message)| matches!(
         message,
-        Message::Control(ControlMessage::ReadIndex { .. })
+        NodeMessage::Control(ControlGroupMessage::ReadIndex { .. })
     )));
 }
 

@@ -5,12 +5,13 @@ use std::time::Duration;
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
-use hivemind_types::wire::command::{Command, Outcome, Refusal};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::control::VoterProblem;
-use crate::protocol::message;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
+use crate::protocol::node_message::ControlGroupMessage;
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -43,7 +44,7 @@ fn a_leader_with_a_hanging_disk_steps_down() {
     );
     assert!(matches!(
         net.propose_and_wait(V3, signed(request("b", 6))),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
 }
 
@@ -63,7 +64,7 @@ fn a_voter_with_a_hanging_disk_is_reported_and_replaced() {
     net.node_mut(V3).disk_hangs = true;
     assert!(matches!(
         net.propose_and_wait(V1, signed(request("a", 5))),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
     net.run(Duration::from_secs(5));
     for node in [V1, V2] {
@@ -123,12 +124,12 @@ fn a_lagging_learner_is_replaced() {
     assert!(matches!(
         net.propose_and_wait(
             V1,
-            Command::Leave {
+            ControlOperation::Leave {
                 node: V3,
                 reason: LeaveReason::Requested
             }
         ),
-        Outcome::Committed { .. }
+        ControlOutcome::Committed { .. }
     ));
     net.until(LONG, "v4 is a learner", |net| {
         net.cluster_state(V1).raft_members().get(&V4) == Some(&VotingStatus::Learner)
@@ -144,7 +145,7 @@ fn an_announced_restart_ends_if_the_voter_does_not_return() {
     let mut net = of(3);
     net.propose_and_wait(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: V3,
             grace: Duration::from_secs(5),
         },
@@ -167,19 +168,19 @@ fn a_second_restart_announcement_extends_the_first() {
     let mut net = of(3);
     net.propose_and_wait(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: V3,
             grace: Duration::from_secs(1),
         },
     );
     net.propose_and_wait(
         V1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: V3,
             grace: Duration::from_secs(9),
         },
     );
-    net.propose_and_wait(V1, Command::ExpireRestart { node: V3 });
+    net.propose_and_wait(V1, ControlOperation::ExpireRestart { node: V3 });
     net.run(Duration::from_secs(5));
     assert!(net.cluster_state(V1).restarting_until(V3).is_some());
 }
@@ -189,7 +190,7 @@ fn a_leader_without_a_quorum_refuses_remote_reads() {
     let mut net = of(4);
     net.partition(&[V1], &[V2, V3]);
     let id = net.id(V4);
-    net.deliver(V4, V1, message::ControlMessage::ReadIndex { id });
+    net.deliver(V4, V1, ControlGroupMessage::ReadIndex { id });
     net.until(Duration::from_secs(2), "an answer", |net| {
         net.node(V4).reads.contains_key(&id)
     });
@@ -206,7 +207,7 @@ fn a_new_leader_answers_reads_after_its_first_commit() {
     let leader = net.leader().unwrap();
     assert!(!net.control(leader).group.is_established());
     let id = net.id(V4);
-    net.deliver(V4, leader, message::ControlMessage::ReadIndex { id });
+    net.deliver(V4, leader, ControlGroupMessage::ReadIndex { id });
     net.until(Duration::from_secs(1), "an answer", |net| {
         net.node(V4).reads.contains_key(&id)
     });
@@ -225,7 +226,10 @@ fn a_repeated_proposal_reaches_the_new_leader() {
     net.until(Duration::from_secs(1), "an outcome", |net| {
         net.outcome(id).is_some()
     });
-    assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));
+    assert!(matches!(
+        net.outcome(id),
+        Some(ControlOutcome::Committed { .. })
+    ));
 }
 
 #[test]
@@ -237,7 +241,7 @@ fn the_replicated_state_has_a_maximum_size() {
     let refused = loop {
         let name = format!("h{}", joined.len());
         match net.propose_and_wait(V1, signed(request(&name, 7))) {
-            Outcome::Committed { .. } => joined.push(
+            ControlOutcome::Committed { .. } => joined.push(
                 net.control(V1)
                     .granted_node(super::network::key_of(&name), 7)
                     .unwrap(),
@@ -249,16 +253,19 @@ fn the_replicated_state_has_a_maximum_size() {
     assert!(
         matches!(
             refused,
-            Outcome::Refused(Refusal::Full { limit: 16_384, .. })
+            ControlOutcome::Refused(ControlRefusal::Full { limit: 16_384, .. })
         ),
         "{refused:?}"
     );
-    let leave = Command::Leave {
+    let leave = ControlOperation::Leave {
         node: joined[0],
         reason: LeaveReason::Requested,
     };
     assert!(
-        matches!(net.propose_and_wait(V1, leave), Outcome::Committed { .. }),
+        matches!(
+            net.propose_and_wait(V1, leave),
+            ControlOutcome::Committed { .. }
+        ),
         "a full state can still shrink"
     );
 }
@@ -273,7 +280,7 @@ fn a_leader_is_elected_although_all_disks_are_slow() {
         for _ in 0..3 {
             net.propose(
                 V1,
-                Command::AnnounceRestart {
+                ControlOperation::AnnounceRestart {
                     node: V1,
                     grace: Duration::from_millis(1),
                 },

@@ -9,14 +9,15 @@ use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{Digest256, NodeId, SectionKind};
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::Command;
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::{JoinRequest, MAX_ROLES, RoleSpec};
 
 use super::member_commands::complex_state;
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::control::state::snapshot_format;
 use crate::protocol::frame::STREAM_LIMIT;
-use crate::protocol::message::{self, Message, SnapshotChunk, SnapshotChunkRequest};
+use crate::protocol::message::{SnapshotChunk, SnapshotChunkRequest};
+use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -82,7 +83,7 @@ fn network_with_large_state() -> Network {
             > STREAM_LIMIT
     );
     net.log = Some(Vec::new());
-    net.propose(V1, Command::AddVoter { node: V2 });
+    net.propose(V1, ControlOperation::AddVoter { node: V2 });
     net
 }
 
@@ -90,7 +91,7 @@ fn network_with_large_state() -> Network {
 fn chunk_counts(net: &Network) -> BTreeMap<u64, u32> {
     let mut chunk_counts = BTreeMap::new();
     for (_, _, message) in net.sent() {
-        if let Message::Control(message::ControlMessage::SnapshotChunk(chunk)) = message {
+        if let NodeMessage::Control(ControlGroupMessage::SnapshotChunk(chunk)) = message {
             assert!(chunk.bytes.len() <= MAX_CHUNK);
             *chunk_counts.entry(chunk.offset).or_default() += 1;
         }
@@ -124,7 +125,7 @@ fn a_voter_commits_commands_while_it_encodes_a_snapshot() {
         let begin = net.now;
         net.propose_and_wait(
             V1,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node: V1,
                 grace: Duration::from_secs(1),
             },
@@ -186,7 +187,7 @@ fn the_log_keeps_the_entries_after_a_snapshot_that_is_being_sent() {
     for _ in 0..40 {
         net.propose_and_wait(
             V1,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node: V1,
                 grace: Duration::from_secs(1),
             },
@@ -231,7 +232,7 @@ fn offer(
     from: NodeId,
     to: NodeId,
     change: impl FnOnce(&mut raft::eraftpb::Message, &mut SnapshotChunk),
-) -> message::ControlMessage {
+) -> ControlGroupMessage {
     let snapshot = encode_snapshot(net.control(V1).group.state().unwrap().clone(), 500);
     let mut head = raft::eraftpb::Message {
         from: from.as_u64(),
@@ -256,7 +257,7 @@ fn offer(
     if chunk.head.is_empty() {
         chunk.head = protobuf::Message::write_to_bytes(&head).unwrap().into();
     }
-    message::ControlMessage::SnapshotChunk(chunk)
+    ControlGroupMessage::SnapshotChunk(chunk)
 }
 
 #[test]
@@ -305,7 +306,7 @@ fn invalid_chunks_are_dropped() {
     net.deliver(
         member,
         V1,
-        message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest {
+        ControlGroupMessage::SnapshotChunkRequest(SnapshotChunkRequest {
             digest: Digest256([7; 32]),
             offset: 0,
         }),
@@ -320,7 +321,7 @@ fn invalid_chunks_are_dropped() {
     net.deliver(
         V2,
         V1,
-        message::ControlMessage::SnapshotChunkRequest(SnapshotChunkRequest {
+        ControlGroupMessage::SnapshotChunkRequest(SnapshotChunkRequest {
             digest: Digest256([7; 32]),
             offset: u64::MAX,
         }),
@@ -371,7 +372,7 @@ fn with_history(snapshot_entries: u64, compact_after_events: u64) -> (Network, u
     for seq in 1..=40 {
         net.propose_and_wait(
             V1,
-            Command::UpdateAddresses {
+            ControlOperation::UpdateAddresses {
                 node: V1,
                 seq,
                 addresses: Vec::new(),

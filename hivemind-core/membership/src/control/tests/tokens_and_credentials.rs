@@ -14,7 +14,8 @@ use hivemind_types::wire::access::{
     RolePermissions, SignedEnrollment, Token,
 };
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::{AllowedProposers, Command, MAX_TOKEN_TTL, Refusal};
+use hivemind_types::wire::command::{AllowedProposers, MAX_TOKEN_TTL};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 use hivemind_types::wire::feature::{FeatureName, MANY_HOSTS, V0_1_3};
 use hivemind_types::wire::grants::Grants;
@@ -25,8 +26,9 @@ use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, request, signed};
 use crate::control::state::snapshot_format;
 use crate::fixture::{FakeKeys, kind};
+use crate::protocol::control_outcome::ControlRefusal;
 
-/// The lifetime of tokens in these tests. They are created soon after timestamp 1,000 and have
+/// The TTL of tokens in these tests. They are created soon after timestamp 1,000 and have
 /// expired at [`LATER`].
 const TTL: Duration = Duration::from_millis(900_000);
 const LATER: Timestamp = Timestamp(1_000_000);
@@ -56,11 +58,11 @@ pub(super) fn secret(name: &str) -> FakeKeys {
     FakeKeys(key_of(&format!("token {name}")))
 }
 
-fn create(name: &str, token: Token) -> Command {
+fn create(name: &str, token: Token) -> ControlOperation {
     lasting(name, token, TTL)
 }
 
-fn lasting(name: &str, token: Token, ttl: Duration) -> Command {
+fn lasting(name: &str, token: Token, ttl: Duration) -> ControlOperation {
     let Token {
         label,
         permissions,
@@ -68,7 +70,7 @@ fn lasting(name: &str, token: Token, ttl: Duration) -> Command {
         created: _,
         expires: _,
     } = token;
-    Command::CreateToken {
+    ControlOperation::CreateToken {
         id: secret(name).public(),
         label,
         permissions,
@@ -101,17 +103,17 @@ fn role(name: &str, publishes: &[&str], subscribes: &[&str]) -> RoleSpec {
 }
 
 /// Signs an enrollment with the keys of the token and the node.
-pub(super) fn proven(enrollment: Enrollment) -> Command {
+pub(super) fn proven(enrollment: Enrollment) -> ControlOperation {
     signed_by(enrollment.key, enrollment)
 }
 
 /// Signs an enrollment with the key of the token, and with another key instead of the node's.
-fn signed_by(key: PublicKey, enrollment: Enrollment) -> Command {
+fn signed_by(key: PublicKey, enrollment: Enrollment) -> ControlOperation {
     let token = FakeKeys(enrollment.token);
-    Command::Enroll(SignedEnrollment::new(enrollment, &token, &FakeKeys(key)).into())
+    ControlOperation::Enroll(SignedEnrollment::new(enrollment, &token, &FakeKeys(key)).into())
 }
 
-fn enroll(token: &str, node: &str) -> Command {
+fn enroll(token: &str, node: &str) -> ControlOperation {
     proven(enrollment_for(token, node))
 }
 
@@ -123,11 +125,11 @@ pub(super) fn host(node: &str, nonce: u64) -> JoinRequest {
     }
 }
 
-fn join(node: &str, nonce: u64) -> Command {
+fn join(node: &str, nonce: u64) -> ControlOperation {
     signed(host(node, nonce))
 }
 
-fn credential(number: u64, right: Right) -> Command {
+fn credential(number: u64, right: Right) -> ControlOperation {
     let hash = hash(&[&number.to_be_bytes()]);
     let credential = Credential {
         label: Label::new("ci").unwrap(),
@@ -135,7 +137,7 @@ fn credential(number: u64, right: Right) -> Command {
         right: Some(right),
         grants: Grants::default(),
     };
-    Command::CreateCredential {
+    ControlOperation::CreateCredential {
         id: CredentialId(number),
         credential,
     }
@@ -167,7 +169,7 @@ fn enrollment_required() -> StateHarness {
 #[test]
 fn only_enrolled_keys_can_join() {
     let mut state = enrollment_required();
-    assert_eq!(state.refusal(join("a", 1)), Refusal::NotEnrolled);
+    assert_eq!(state.refusal(join("a", 1)), ControlRefusal::NotEnrolled);
     state.event(create("t", token(1)));
     state.event(enroll("t", "a"));
     assert!(matches!(
@@ -176,7 +178,7 @@ fn only_enrolled_keys_can_join() {
     ));
     assert_eq!(
         state.refusal(join("b", 3)),
-        Refusal::NotEnrolled,
+        ControlRefusal::NotEnrolled,
         "each key must be enrolled itself"
     );
 }
@@ -199,7 +201,7 @@ fn a_join_must_match_its_enrollment() {
     other.key = key_of("a");
     assert_eq!(
         state.refusal(signed(other)),
-        Refusal::EnrolledAs {
+        ControlRefusal::EnrolledAs {
             name: NodeName::new("a").unwrap()
         }
     );
@@ -228,7 +230,7 @@ fn a_token_restricts_section_kinds() {
     greedy.roles = vec![role("host", &["host"], &["dns", "host", "service"])];
     assert_eq!(
         state.refusal(proven(greedy)),
-        Refusal::KindNotAdmitted {
+        ControlRefusal::KindNotAdmitted {
             role: kind("host"),
             kind: kind("dns")
         }
@@ -268,7 +270,7 @@ fn a_token_can_permit_custom_roles() {
     let beyond = wants(vec![role("upstreams", &["service"], &["service"])]);
     assert_eq!(
         state.refusal(proven(beyond)),
-        Refusal::KindNotAdmitted {
+        ControlRefusal::KindNotAdmitted {
             role: kind("upstreams"),
             kind: kind("service")
         }
@@ -291,13 +293,13 @@ fn an_enrollment_needs_the_signature_of_its_key() {
     renamed.name = NodeName::new("nobody").unwrap();
     assert_eq!(
         state.refusal(signed_by(key_of("thief"), renamed.clone())),
-        Refusal::BadProof
+        ControlRefusal::BadProof
     );
     let mut taken = enrollment_for("t", "thief");
     taken.name = NodeName::new("web1").unwrap();
     assert!(matches!(
         state.refusal(proven(taken)),
-        Refusal::NameInUse { .. }
+        ControlRefusal::NameInUse { .. }
     ));
     state.event(proven(renamed));
 }
@@ -321,13 +323,13 @@ fn more_hosts_than_earlier_versions_admit_need_the_feature() {
     );
 
     let feature = FeatureName::new(MANY_HOSTS).unwrap();
-    state.event(Command::UpdateMember {
+    state.event(ControlOperation::UpdateMember {
         node: V1,
         roles: Vec::new(),
         voter_eligible: true,
         features: [feature.clone()].into(),
     });
-    state.event(Command::EnableFeature { feature });
+    state.event(ControlOperation::EnableFeature { feature });
     state.event(enroll("t", "last"));
 }
 
@@ -343,7 +345,7 @@ fn a_token_enrolls_a_limited_number_of_keys() {
         "the same key and token twice cost one use"
     );
     state.event(enroll("t", "b"));
-    assert_eq!(state.refusal(enroll("t", "c")), Refusal::TokenUsedUp);
+    assert_eq!(state.refusal(enroll("t", "c")), ControlRefusal::TokenUsedUp);
     state.event(enroll("t", "a"));
     let mut renamed = enrollment_for("t", "a");
     renamed.name = NodeName::new("a2").unwrap();
@@ -363,11 +365,14 @@ fn an_expired_token_is_refused_and_deleted() {
     state.event(create("t", token(5)));
     state.event(enroll("t", "a"));
     state.time = LATER.0;
-    assert_eq!(state.refusal(enroll("t", "b")), Refusal::TokenExpired);
+    assert_eq!(
+        state.refusal(enroll("t", "b")),
+        ControlRefusal::TokenExpired
+    );
     state.event(enroll("t", "a"));
     state.event(create("u", token(5)));
     assert_eq!(uses(&state, "t"), None);
-    assert_eq!(state.refusal(enroll("t", "b")), Refusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "b")), ControlRefusal::NoSuchToken);
     assert!(
         state
             .replicated
@@ -385,19 +390,19 @@ fn with_the_feature_a_snapshot_remembers_expired_and_revoked_tokens() {
     for name in ["early", "revoked", "expired"] {
         state.event(create(name, token(1)));
     }
-    state.event(Command::RevokeToken {
+    state.event(ControlOperation::RevokeToken {
         id: secret("early").public(),
     });
     let feature = FeatureName::new(V0_1_3).unwrap();
-    state.event(Command::UpdateMember {
+    state.event(ControlOperation::UpdateMember {
         node: V1,
         roles: Vec::new(),
         voter_eligible: true,
         features: [feature.clone()].into(),
     });
-    state.event(Command::EnableFeature { feature });
+    state.event(ControlOperation::EnableFeature { feature });
     state.time = LATER.0;
-    state.event(Command::RevokeToken {
+    state.event(ControlOperation::RevokeToken {
         id: secret("revoked").public(),
     });
     let restored =
@@ -420,32 +425,41 @@ fn an_expired_token_stays_expired_if_the_clock_goes_back() {
     let mut state = enrollment_required();
     state.event(create("t", token(5)));
     state.time = LATER.0;
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
+    assert_eq!(
+        state.refusal(enroll("t", "a")),
+        ControlRefusal::TokenExpired
+    );
     state.time = 2_000;
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
+    assert_eq!(
+        state.refusal(enroll("t", "a")),
+        ControlRefusal::TokenExpired
+    );
 }
 
 #[test]
 fn a_refusal_names_the_missing_permission() {
     let mut state = enrollment_required();
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::NoSuchToken);
     state.event(create("t", token(5)));
     let mut greedy = enrollment_for("t", "a");
     greedy.roles.push(role("dns_processor", &[], &[]));
     assert_eq!(
         state.refusal(proven(greedy)),
-        Refusal::RoleNotAdmitted {
+        ControlRefusal::RoleNotAdmitted {
             role: kind("dns_processor")
         }
     );
     let mut voter = enrollment_for("t", "a");
     voter.voter = true;
-    assert_eq!(state.refusal(proven(voter)), Refusal::VoterNotAdmitted);
+    assert_eq!(
+        state.refusal(proven(voter)),
+        ControlRefusal::VoterNotAdmitted
+    );
     let mut many = enrollment_for("t", "a");
     many.roles = vec![role("host", &[], &[]); 17];
     assert!(matches!(
         state.refusal(proven(many)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     assert_eq!(
         uses(&state, "t"),
@@ -458,14 +472,17 @@ fn a_refusal_names_the_missing_permission() {
 fn an_intercepted_enrollment_is_useless() {
     let mut state = enrollment_required();
     state.event(create("t", token(5)));
-    let Command::Enroll(mut stolen) = enroll("t", "a") else {
+    let ControlOperation::Enroll(mut stolen) = enroll("t", "a") else {
         panic!("not an enrollment")
     };
     stolen.enrollment.key = key_of("thief");
-    assert_eq!(state.refusal(Command::Enroll(stolen)), Refusal::BadProof);
+    assert_eq!(
+        state.refusal(ControlOperation::Enroll(stolen)),
+        ControlRefusal::BadProof
+    );
     let mut elsewhere = enrollment_for("t", "a");
     elsewhere.cluster = ClusterId(8);
-    assert_eq!(state.refusal(proven(elsewhere)), Refusal::BadProof);
+    assert_eq!(state.refusal(proven(elsewhere)), ControlRefusal::BadProof);
 }
 
 #[test]
@@ -477,7 +494,7 @@ fn an_enrolled_name_belongs_to_its_key() {
     other.name = NodeName::new("a").unwrap();
     assert_eq!(
         state.refusal(proven(other.clone())),
-        Refusal::NameInUse {
+        ControlRefusal::NameInUse {
             name: other.name.clone(),
             owner: key_of("a")
         }
@@ -486,14 +503,14 @@ fn an_enrolled_name_belongs_to_its_key() {
     founder.name = NodeName::new("v1").unwrap();
     assert_eq!(
         state.refusal(proven(founder.clone())),
-        Refusal::NameInUse {
+        ControlRefusal::NameInUse {
             name: founder.name,
             owner: key_of("v1")
         }
     );
     // If a host is lost before it joins, revoking its key releases its name.
     let name = NodeName::new("a").unwrap();
-    let evicted = state.event(Command::RevokeEnrollment { key: key_of("a") });
+    let evicted = state.event(ControlOperation::RevokeEnrollment { key: key_of("a") });
     assert_eq!(
         evicted,
         Some(Event::AbsentHostEvicted {
@@ -502,18 +519,18 @@ fn an_enrolled_name_belongs_to_its_key() {
         })
     );
     state.event(proven(other));
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::Revoked);
+    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::Revoked);
 }
 
 #[test]
 fn the_key_of_a_member_is_only_revoked_by_an_eviction() {
     let mut state = enrollment_required();
     assert_eq!(
-        state.refusal(Command::RevokeEnrollment { key: key_of("v1") }),
-        Refusal::StillMember { node: V1 }
+        state.refusal(ControlOperation::RevokeEnrollment { key: key_of("v1") }),
+        ControlRefusal::StillMember { node: V1 }
     );
     assert_eq!(
-        state.event(Command::RevokeEnrollment {
+        state.event(ControlOperation::RevokeEnrollment {
             key: key_of("nobody")
         }),
         None
@@ -537,18 +554,18 @@ fn a_failed_member_stays_enrolled_and_a_leaving_one_does_not() {
     state.event(failed(node));
     let node = member(&mut state, "a", 2);
     state.event(leave(node, LeaveReason::Requested));
-    assert_eq!(state.refusal(join("a", 3)), Refusal::NotEnrolled);
+    assert_eq!(state.refusal(join("a", 3)), ControlRefusal::NotEnrolled);
     assert_eq!(
         state.refusal(enroll("t", "a")),
-        Refusal::TokenUsedUp,
+        ControlRefusal::TokenUsedUp,
         "enrolling again needs another use"
     );
     state.event(create("u", token(2)));
     state.event(enroll("u", "a"));
     let node = member(&mut state, "a", 4);
     state.event(leave(node, LeaveReason::Evicted));
-    assert_eq!(state.refusal(join("a", 5)), Refusal::Revoked);
-    assert_eq!(state.refusal(enroll("u", "a")), Refusal::Revoked);
+    assert_eq!(state.refusal(join("a", 5)), ControlRefusal::Revoked);
+    assert_eq!(state.refusal(enroll("u", "a")), ControlRefusal::Revoked);
 }
 
 #[test]
@@ -562,25 +579,25 @@ fn creating_a_token_twice_has_no_effect() {
     };
     assert!(matches!(
         state.refusal(create("t", other)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     for ttl in [Duration::ZERO, MAX_TOKEN_TTL + Duration::from_secs(1)] {
         assert!(matches!(
             state.refusal(lasting("u", token(1), ttl)),
-            Refusal::Invalid { .. }
+            ControlRefusal::Invalid { .. }
         ));
     }
     assert!(matches!(
         state.refusal(create("u", token(0))),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     let id = secret("t").public();
-    state.event(Command::RevokeToken { id });
+    state.event(ControlOperation::RevokeToken { id });
     assert_eq!(
-        state.refusal(Command::RevokeToken { id }),
-        Refusal::NoSuchToken
+        state.refusal(ControlOperation::RevokeToken { id }),
+        ControlRefusal::NoSuchToken
     );
-    assert_eq!(state.refusal(enroll("t", "a")), Refusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::NoSuchToken);
 }
 
 #[test]
@@ -591,7 +608,7 @@ fn expired_tokens_do_not_count_towards_the_limit() {
     }
     assert!(matches!(
         state.refusal(create("more", token(1))),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     state.time = LATER.0;
     state.event(create("more", token(1)));
@@ -608,12 +625,12 @@ fn the_switch_of_grants_reaches_snapshots_and_slices() {
         right: None,
         grants: Grants::default(),
     };
-    state.event(Command::CreateCredential {
+    state.event(ControlOperation::CreateCredential {
         id: CredentialId(4),
         credential,
     });
     for are_on in [false, true] {
-        let switch = Command::SwitchGrants { are_on };
+        let switch = ControlOperation::SwitchGrants { are_on };
         assert_eq!(switch.proposers(), AllowedProposers::Voters);
         assert_eq!(
             state.event(switch.clone()),
@@ -658,7 +675,7 @@ fn a_credential_is_valid_until_it_is_revoked() {
     );
     assert!(matches!(
         state.refusal(credential(4, Right::Read)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     let found = state
         .replicated
@@ -668,7 +685,7 @@ fn a_credential_is_valid_until_it_is_revoked() {
         found.map(|(id, credential)| (id, credential.right)),
         Some((CredentialId(4), Some(Right::Admin)))
     );
-    let change = |grants| Command::ChangeCredential {
+    let change = |grants| ControlOperation::ChangeCredential {
         id: CredentialId(4),
         right: None,
         grants,
@@ -685,18 +702,18 @@ fn a_credential_is_valid_until_it_is_revoked() {
     );
     let changed = &state.replicated.cluster_state.credentials()[&CredentialId(4)];
     assert_eq!((changed.right, &changed.grants), (None, &grants));
-    state.event(Command::RevokeCredential {
+    state.event(ControlOperation::RevokeCredential {
         id: CredentialId(4),
     });
     assert!(state.replicated.cluster_state.credentials().is_empty());
     let gone = CredentialId(4);
     assert_eq!(
-        state.refusal(Command::RevokeCredential { id: gone }),
-        Refusal::NoSuchCredential { id: gone }
+        state.refusal(ControlOperation::RevokeCredential { id: gone }),
+        ControlRefusal::NoSuchCredential { id: gone }
     );
     assert_eq!(
         state.refusal(change(grants)),
-        Refusal::NoSuchCredential { id: gone }
+        ControlRefusal::NoSuchCredential { id: gone }
     );
 }
 
@@ -708,31 +725,34 @@ fn credentials_have_a_limit_and_unique_secrets() {
     }
     assert!(matches!(
         state.refusal(credential(5_000, Right::Read)),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
     let mut state = StateHarness::with(AdmissionPolicy::Open);
     state.event(credential(1, Right::Read));
-    let Command::CreateCredential {
+    let ControlOperation::CreateCredential {
         credential: same, ..
     } = credential(1, Right::Admin)
     else {
         panic!("not a credential")
     };
-    let again = Command::CreateCredential {
+    let again = ControlOperation::CreateCredential {
         id: CredentialId(2),
         credential: same.clone(),
     };
-    assert!(matches!(state.refusal(again), Refusal::Invalid { .. }));
+    assert!(matches!(
+        state.refusal(again),
+        ControlRefusal::Invalid { .. }
+    ));
     let none = Credential {
         hash: Digest256::default(),
         ..same
     };
     assert!(matches!(
-        state.refusal(Command::CreateCredential {
+        state.refusal(ControlOperation::CreateCredential {
             id: CredentialId(3),
             credential: none
         }),
-        Refusal::Invalid { .. }
+        ControlRefusal::Invalid { .. }
     ));
 }
 
@@ -778,7 +798,7 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
         panic!("it joins")
     };
     let both = vec![role("host", &[], &[]), role("dns", &[], &["host"])];
-    let update = |roles, voter_eligible| Command::UpdateMember {
+    let update = |roles, voter_eligible| ControlOperation::UpdateMember {
         node: member.node,
         roles,
         voter_eligible,
@@ -786,9 +806,9 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
     };
     assert_eq!(
         state.refusal(update(both.clone(), false)),
-        Refusal::RoleNotAdmitted { role: kind("dns") }
+        ControlRefusal::RoleNotAdmitted { role: kind("dns") }
     );
-    state.event(Command::SetPermissions {
+    state.event(ControlOperation::SetPermissions {
         key: member.key,
         permissions: permissions(&["host", "dns"], false),
     });
@@ -800,20 +820,23 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
         None,
         "nothing has changed"
     );
-    assert_eq!(state.refusal(update(both, true)), Refusal::VoterNotAdmitted);
-    let fewer = Command::SetPermissions {
+    assert_eq!(
+        state.refusal(update(both, true)),
+        ControlRefusal::VoterNotAdmitted
+    );
+    let fewer = ControlOperation::SetPermissions {
         key: member.key,
         permissions: permissions(&["host"], false),
     };
     assert!(
-        matches!(state.refusal(fewer), Refusal::Invalid { .. }),
+        matches!(state.refusal(fewer), ControlRefusal::Invalid { .. }),
         "it still performs the other role"
     );
-    let unknown = Command::SetPermissions {
+    let unknown = ControlOperation::SetPermissions {
         key: PublicKey([9; 32]),
         permissions: permissions(&["host"], false),
     };
-    assert_eq!(state.refusal(unknown), Refusal::NotEnrolled);
+    assert_eq!(state.refusal(unknown), ControlRefusal::NotEnrolled);
 }
 
 #[test]
@@ -837,7 +860,7 @@ fn the_grants_of_a_host_come_from_its_token_and_from_operators() {
         panic!("it joins")
     };
     assert_eq!(member.grants, read, "it did not ask for a vote");
-    let set = |permissions| Command::SetPermissions {
+    let set = |permissions| ControlOperation::SetPermissions {
         key: member.key,
         permissions,
     };
@@ -887,14 +910,14 @@ fn a_host_that_did_not_return_from_a_restart_was_last_seen_when_it_stopped() {
             .last_seen
             .0
     };
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: member.node,
         grace: Duration::from_secs(60),
     });
     let stopped_at = state.time;
     state.time += 61_000;
     assert!(matches!(
-        state.event(Command::ExpireRestart { node: member.node }),
+        state.event(ControlOperation::ExpireRestart { node: member.node }),
         Some(Event::RestartOverdue { .. })
     ));
     state.event(failed(member.node));
@@ -903,11 +926,11 @@ fn a_host_that_did_not_return_from_a_restart_was_last_seen_when_it_stopped() {
     let Some(Event::Joined { member, .. }) = state.event(join("a", 2)) else {
         panic!("it returns")
     };
-    state.event(Command::AnnounceRestart {
+    state.event(ControlOperation::AnnounceRestart {
         node: member.node,
         grace: Duration::from_secs(60),
     });
-    state.event(Command::FinishRestart { node: member.node });
+    state.event(ControlOperation::FinishRestart { node: member.node });
     state.event(failed(member.node));
     assert_eq!(last_seen(&state), state.time, "it had returned");
 }
@@ -947,7 +970,7 @@ fn a_host_that_did_not_follow_a_recovery_was_last_seen_before_it() {
             .continue_alone(V1, &BTreeSet::new(), now, recovery, (seen, seen));
     state.time = now.0 + 130_000;
     assert!(matches!(
-        state.event(Command::ExpireRestart { node: member.node }),
+        state.event(ControlOperation::ExpireRestart { node: member.node }),
         Some(Event::RestartOverdue { .. })
     ));
     state.event(failed(member.node));
@@ -993,7 +1016,7 @@ fn a_drained_host_stays_drained_if_it_fails_and_joins_again() {
         panic!("it joins")
     };
     let reason = Some(Label::new("new disk").expect("a valid label"));
-    let drain = |is_drained| Command::SetDrained {
+    let drain = |is_drained| ControlOperation::SetDrained {
         key: member.key,
         is_drained,
         reason: reason.clone(),
@@ -1027,10 +1050,10 @@ fn a_drained_host_stays_drained_if_it_fails_and_joins_again() {
             ..
         })
     ));
-    let stranger = Command::SetDrained {
+    let stranger = ControlOperation::SetDrained {
         key: PublicKey([9; 32]),
         is_drained: true,
         reason: None,
     };
-    assert_eq!(state.refusal(stranger), Refusal::NotEnrolled);
+    assert_eq!(state.refusal(stranger), ControlRefusal::NotEnrolled);
 }

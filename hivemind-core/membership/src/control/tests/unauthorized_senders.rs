@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_types::ids::NodeId;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LeaveReason;
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
 
 use super::network::{Network, V1, V2, V3, V4};
-use crate::protocol::message;
+use crate::protocol::control_outcome::ControlOutcome;
+use crate::protocol::node_message::ControlGroupMessage;
 
 const LONG: Duration = Duration::from_secs(10);
 
@@ -19,12 +20,7 @@ fn of(count: u64) -> Network {
     Network::of(1, count, super::with_voters(3))
 }
 
-fn forged_message(
-    kind: MessageType,
-    from: NodeId,
-    to: NodeId,
-    term: u64,
-) -> message::ControlMessage {
+fn forged_message(kind: MessageType, from: NodeId, to: NodeId, term: u64) -> ControlGroupMessage {
     let mut forged_message = Message {
         from: from.as_u64(),
         to: to.as_u64(),
@@ -37,7 +33,7 @@ fn forged_message(
     if kind == MessageType::MsgRequestVote {
         forged_message.context = Bytes::from_static(b"CampaignTransfer");
     }
-    message::ControlMessage::Raft(forged_message.write_to_bytes().unwrap().into())
+    ControlGroupMessage::Raft(forged_message.write_to_bytes().unwrap().into())
 }
 
 const FORGED_TYPES: [MessageType; 5] = [
@@ -85,7 +81,7 @@ fn terms_from_ordinary_members_are_ignored() {
 fn a_new_learner_only_accepts_messages_from_known_voters() {
     let mut net = of(4);
     net.partition(&[V4], &[V2, V3]);
-    net.propose(V1, Command::AddVoter { node: V4 });
+    net.propose(V1, ControlOperation::AddVoter { node: V4 });
     net.until(LONG, "v4 has a control plane", |net| {
         net.node(V4).control.is_some()
     });
@@ -105,12 +101,15 @@ fn a_removed_voter_cannot_disturb_the_group_with_elections() {
     net.partition(&[V3], &[V1, V2, V4]);
     let outcome = net.propose_and_wait(
         V1,
-        Command::Leave {
+        ControlOperation::Leave {
             node: V3,
             reason: LeaveReason::Requested,
         },
     );
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     let term = net.control(V1).term();
     let own = net.control(V3).term();
     net.cut.clear();
@@ -201,7 +200,7 @@ fn a_disconnected_voter_learns_of_new_voters_from_its_view() {
         let through = net.leader().unwrap();
         net.propose_and_wait(
             through,
-            Command::Leave {
+            ControlOperation::Leave {
                 node: gone,
                 reason: LeaveReason::Requested,
             },

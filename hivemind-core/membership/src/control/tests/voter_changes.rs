@@ -3,16 +3,17 @@
 use std::time::Duration;
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::wire::command::{Command, Outcome, Refusal};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4, key_of, request, signed};
 use super::with_voters as settings;
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 const LONG: Duration = Duration::from_secs(10);
 
-fn leave(node: NodeId) -> Command {
-    Command::Leave {
+fn leave(node: NodeId) -> ControlOperation {
+    ControlOperation::Leave {
         node,
         reason: LeaveReason::Requested,
     }
@@ -40,7 +41,10 @@ fn a_member_that_is_not_eligible_never_votes() {
 fn a_voter_that_leaves_is_demoted_first() {
     let mut net = Network::of(1, 4, settings(3));
     let outcome = net.propose_and_wait(V2, leave(V3));
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     net.until(LONG, "v4 replaces v3", |net| net.voters(V1) == [V1, V2, V4]);
     assert!(net.cluster_state(V1).member(V3).is_none());
     assert!(net.node(V3).removed);
@@ -50,7 +54,10 @@ fn a_voter_that_leaves_is_demoted_first() {
 fn a_leaving_leader_transfers_leadership_first() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V1, leave(V1));
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     let leader = net.leader().unwrap();
     assert!(leader != V1 && net.cluster_state(leader).member(V1).is_none());
 }
@@ -61,7 +68,7 @@ fn the_last_voter_cannot_leave() {
     let begin = net.now;
     assert_eq!(
         net.propose_and_wait(V1, leave(V1)),
-        Outcome::Refused(Refusal::StillVoter { node: V1 })
+        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V1 })
     );
     assert!(net.now.since(begin) < Duration::from_millis(100));
 }
@@ -70,7 +77,10 @@ fn the_last_voter_cannot_leave() {
 fn the_last_voter_can_leave_if_a_replacement_exists() {
     let mut net = Network::of(1, 2, settings(1));
     let outcome = net.propose_and_wait(V1, leave(V1));
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
     net.until(LONG, "v2 is the leader", |net| net.leader() == Some(V2));
     net.until(LONG, "v1 is no longer a member", |net| {
         net.cluster_state(V2).member(V1).is_none()
@@ -86,7 +96,7 @@ fn a_leave_that_would_lose_the_quorum_is_refused() {
     // Without v2, only one of the two remaining voters would be reachable.
     assert_eq!(
         net.propose_and_wait(V1, leave(V2)),
-        Outcome::Refused(Refusal::StillVoter { node: V2 })
+        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 })
     );
     assert_eq!(net.voters(V1).len(), 3);
 }
@@ -112,7 +122,7 @@ fn an_evicted_voter_is_demoted_and_its_key_is_revoked() {
     let mut net = Network::of_voters(1, 3);
     net.propose_and_wait(
         V1,
-        Command::Leave {
+        ControlOperation::Leave {
             node: V3,
             reason: LeaveReason::Evicted,
         },
@@ -120,7 +130,7 @@ fn an_evicted_voter_is_demoted_and_its_key_is_revoked() {
     let nonce = net.nonce();
     assert_eq!(
         net.propose_and_wait(V1, signed(request("v3", nonce))),
-        Outcome::Refused(Refusal::Revoked)
+        ControlOutcome::Refused(ControlRefusal::Revoked)
     );
 }
 
@@ -213,10 +223,10 @@ fn a_demoted_voter_can_be_added_again_without_knowing_of_its_demotion() {
 #[test]
 fn a_demoted_voter_votes_for_a_node_that_forgot_the_demotion() {
     let mut net = Network::of(1, 2, settings(1));
-    net.propose_and_wait(V1, Command::AddVoter { node: V2 });
+    net.propose_and_wait(V1, ControlOperation::AddVoter { node: V2 });
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2]);
     net.run(Duration::from_millis(300));
-    net.propose_and_wait(V1, Command::RemoveVoter { node: V2 });
+    net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V2 });
     net.until(LONG, "v2 is demoted", |net| net.node(V2).removed);
     net.crash(V1);
     net.run(Duration::from_secs(5));

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
-use hivemind_types::wire::command::{Command, Outcome, Refusal};
+use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::network::{Network, V1, V2, V3, V4, request};
+use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -15,9 +16,12 @@ fn of(count: u64) -> Network {
     Network::of(1, count, super::with_voters(3))
 }
 
-fn commit(net: &mut Network, by: NodeId, command: Command) {
-    let outcome = net.propose_and_wait(by, command);
-    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+fn commit(net: &mut Network, by: NodeId, operation: ControlOperation) {
+    let outcome = net.propose_and_wait(by, operation);
+    assert!(
+        matches!(outcome, ControlOutcome::Committed { .. }),
+        "{outcome:?}"
+    );
 }
 
 fn until_vote(net: &mut Network, voters: &[NodeId]) {
@@ -30,7 +34,7 @@ fn until_vote(net: &mut Network, voters: &[NodeId]) {
 #[test]
 fn a_removed_voter_is_replaced_and_stays_removed() {
     let mut net = of(4);
-    commit(&mut net, V2, Command::RemoveVoter { node: V3 });
+    commit(&mut net, V2, ControlOperation::RemoveVoter { node: V3 });
     until_vote(&mut net, &[V1, V2, V4]);
     net.crash(V1);
     net.until(LONG, "another node is the leader", |net| {
@@ -54,22 +58,22 @@ fn a_removed_voter_is_replaced_and_stays_removed() {
 #[test]
 fn a_removed_voter_can_be_added_again() {
     let mut net = of(3);
-    commit(&mut net, V1, Command::RemoveVoter { node: V3 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V3 });
     until_vote(&mut net, &[V1, V2]);
     net.run(LONG);
     assert_eq!(net.voters(V1), [V1, V2]);
     assert_eq!(
-        net.propose_and_wait(V1, Command::RemoveVoter { node: V3 }),
-        Outcome::Refused(Refusal::NotVoting { node: V3 })
+        net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V3 }),
+        ControlOutcome::Refused(ControlRefusal::NotVoting { node: V3 })
     );
-    commit(&mut net, V1, Command::AddVoter { node: V3 });
+    commit(&mut net, V1, ControlOperation::AddVoter { node: V3 });
     until_vote(&mut net, &[V1, V2, V3]);
 }
 
 #[test]
 fn a_removed_leader_transfers_leadership_first() {
     let mut net = of(3);
-    commit(&mut net, V1, Command::RemoveVoter { node: V1 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V1 });
     until_vote(&mut net, &[V2, V3]);
     net.until(LONG, "v1 knows of its removal", |net| net.node(V1).removed);
 }
@@ -77,11 +81,11 @@ fn a_removed_leader_transfers_leadership_first() {
 #[test]
 fn an_added_voter_exceeds_the_configured_number() {
     let mut net = of(5);
-    commit(&mut net, V1, Command::AddVoter { node: V4 });
+    commit(&mut net, V1, ControlOperation::AddVoter { node: V4 });
     until_vote(&mut net, &[V1, V2, V3, V4]);
     net.run(LONG);
     assert_eq!(net.voters(V1), [V1, V2, V3, V4], "no voter is surplus");
-    commit(&mut net, V1, Command::RemoveVoter { node: V4 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V4 });
     until_vote(&mut net, &[V1, V2, V3]);
     net.run(LONG);
     assert_eq!(net.voters(V1), [V1, V2, V3]);
@@ -90,16 +94,16 @@ fn an_added_voter_exceeds_the_configured_number() {
 #[test]
 fn the_last_voter_cannot_be_removed() {
     let mut net = of(3);
-    commit(&mut net, V1, Command::RemoveVoter { node: V3 });
-    commit(&mut net, V1, Command::RemoveVoter { node: V2 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V3 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V2 });
     assert_eq!(
-        net.propose_and_wait(V1, Command::RemoveVoter { node: V1 }),
-        Outcome::Refused(Refusal::LastVoter { node: V1 })
+        net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V1 }),
+        ControlOutcome::Refused(ControlRefusal::LastVoter { node: V1 })
     );
     until_vote(&mut net, &[V1]);
-    commit(&mut net, V1, Command::AddVoter { node: V2 });
+    commit(&mut net, V1, ControlOperation::AddVoter { node: V2 });
     until_vote(&mut net, &[V1, V2]);
-    commit(&mut net, V1, Command::RemoveVoter { node: V1 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V1 });
     until_vote(&mut net, &[V2]);
 }
 
@@ -112,22 +116,22 @@ fn unsuitable_members_are_refused() {
         ..request("h1", nonce)
     });
     let unknown = NodeId::new(1, 99);
-    for command in [
-        Command::AddVoter { node: unknown },
-        Command::RemoveVoter { node: unknown },
+    for operation in [
+        ControlOperation::AddVoter { node: unknown },
+        ControlOperation::RemoveVoter { node: unknown },
     ] {
         assert_eq!(
-            net.propose_and_wait(V1, command),
-            Outcome::Refused(Refusal::NotAMember { node: unknown })
+            net.propose_and_wait(V1, operation),
+            ControlOutcome::Refused(ControlRefusal::NotAMember { node: unknown })
         );
     }
     assert_eq!(
-        net.propose_and_wait(V1, Command::AddVoter { node: host }),
-        Outcome::Refused(Refusal::NotEligible { node: host })
+        net.propose_and_wait(V1, ControlOperation::AddVoter { node: host }),
+        ControlOutcome::Refused(ControlRefusal::NotEligible { node: host })
     );
     assert_eq!(
-        net.propose_and_wait(V1, Command::RemoveVoter { node: host }),
-        Outcome::Refused(Refusal::NotVoting { node: host })
+        net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: host }),
+        ControlOutcome::Refused(ControlRefusal::NotVoting { node: host })
     );
     assert_eq!(net.voters(V1), [V1, V2, V3]);
 }
@@ -138,7 +142,7 @@ fn an_operators_decision_survives_crashes() {
     settings.control.voters = 3;
     settings.raft.snapshot_entries = 1;
     let mut net = Network::of(1, 3, settings);
-    commit(&mut net, V1, Command::RemoveVoter { node: V3 });
+    commit(&mut net, V1, ControlOperation::RemoveVoter { node: V3 });
     until_vote(&mut net, &[V1, V2]);
     net.run(Duration::from_secs(1));
     for node in [V1, V2] {

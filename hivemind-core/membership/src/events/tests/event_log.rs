@@ -1,4 +1,4 @@
-//! One event log: which events it accepts, and what it answers.
+//! One event log: which events it accepts, and how it responds.
 
 use hivemind_types::cluster_state::ApplyEventError;
 use hivemind_types::ids::NeighborhoodId;
@@ -9,7 +9,7 @@ use crate::context::Recipient;
 use crate::events::*;
 use crate::fixture::{FakeKeys, TestContext, bootstrap, id, joined, member, voter};
 use crate::protocol::frame::Header;
-use crate::protocol::message::Message;
+use crate::protocol::node_message::NodeMessage;
 
 pub(super) fn no_peers() -> GossipPeers {
     GossipPeers::default()
@@ -17,7 +17,7 @@ pub(super) fn no_peers() -> GossipPeers {
 
 /// The log of the first voter after it has committed `events`.
 pub(super) fn leader(events: &[Event]) -> (EventLog, TestContext) {
-    let mut context = TestContext::new(1);
+    let mut context = TestContext::with_transmit_queue(1);
     let mut log = EventLog::new(bootstrap(), 16 << 20);
     for event in events {
         let logged = LogEvent::new(log.position().index.next(), Default::default(), event);
@@ -28,7 +28,10 @@ pub(super) fn leader(events: &[Event]) -> (EventLog, TestContext) {
 }
 
 pub(super) fn follower() -> (EventLog, TestContext) {
-    (EventLog::new(bootstrap(), 64 << 10), TestContext::new(2))
+    (
+        EventLog::new(bootstrap(), 64 << 10),
+        TestContext::with_transmit_queue(2),
+    )
 }
 
 pub(super) fn joins(first: u64, last: u64) -> Vec<Event> {
@@ -43,15 +46,20 @@ pub(super) fn pull(
     peer: u64,
     after: Position,
 ) -> EventsMessage {
-    context.sent();
+    context.take_transmits();
     log.handle_message(
         id(peer),
         EventsMessage::Pull { after },
         &no_peers(),
         &mut context.ctx(),
     );
-    match context.sent().pop().expect("a pull is answered").message {
-        Message::Events(response) => response,
+    match context
+        .take_transmits()
+        .pop()
+        .expect("a pull is answered")
+        .message
+    {
+        NodeMessage::Events(response) => response,
         other => panic!("{other:?}"),
     }
 }
@@ -185,7 +193,7 @@ fn a_batch_cannot_appoint_the_voter_that_signs_it() {
 fn a_batch_across_a_change_of_voters_has_a_checkpoint_for_each_part() {
     let (mut first, mut first_context) = leader(&[joins(2, 4), vec![voter(2)]].concat());
     // Member 2 leads from here on. It got the first part from the former leader.
-    let mut second_context = TestContext::new(2);
+    let mut second_context = TestContext::with_transmit_queue(2);
     let mut second = EventLog::new(bootstrap(), 16 << 20);
     let first_part = pull_batch(&mut first, &mut first_context, second.position());
     second.handle_message(
@@ -232,9 +240,9 @@ fn events_after_a_gap_cause_a_pull() {
     let due = context.timers.next_due().expect("a pull is scheduled");
     let timer = context.timers.take_due(due).expect("it is due");
     log.handle_timer(timer, &no_peers(), &mut context.ctx());
-    let sent = context.sent();
+    let sent = context.take_transmits();
     assert!(
-        matches!(&sent[..], [out] if out.message == Message::Events(EventsMessage::Pull { after: log.position() })),
+        matches!(&sent[..], [out] if out.message == NodeMessage::Events(EventsMessage::Pull { after: log.position() })),
         "{sent:?}"
     );
 }
@@ -275,7 +283,7 @@ fn a_peer_is_not_penalized_for_compacted_events_that_arrived_from_another() {
             log.handle_timer(timer, &no_peers(), &mut context.ctx());
         }
         context
-            .sent()
+            .take_transmits()
             .into_iter()
             .map(|out| out.to)
             .collect::<Vec<_>>()
@@ -349,7 +357,7 @@ fn a_false_position_causes_only_a_few_pulls() {
         while let Some(timer) = context.timers.take_due(due) {
             log.handle_timer(timer, &no_peers(), &mut context.ctx());
         }
-        for out in context.sent() {
+        for out in context.take_transmits() {
             let Recipient::Node(peer) = out.to else {
                 panic!("{out:?}")
             };
@@ -405,7 +413,7 @@ fn a_tail_keeps_few_checkpoints_and_can_answer_a_pull_from_any_position() {
             )
         });
         let mut log = EventLog::new(cluster_state, 64 << 10);
-        let mut context = TestContext::new(3);
+        let mut context = TestContext::with_transmit_queue(3);
         let response = pull(&mut relay, &mut relay_context, 3, *after);
         receive(&mut log, &mut context, response);
         assert_eq!(log.position(), relay.position(), "from {after}");
@@ -509,7 +517,7 @@ fn events_from_before_a_restart_are_kept_as_history_but_not_sent_to_peers() {
         last + 1,
         "without checkpoints, peers cannot use these events"
     );
-    let mut context = TestContext::new(1);
+    let mut context = TestContext::with_transmit_queue(1);
     log.commit(
         vec![LogEvent::new(
             log.position().index.next(),

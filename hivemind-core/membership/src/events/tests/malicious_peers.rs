@@ -10,7 +10,7 @@ use super::event_log::{follower, joins, leader, no_peers, pull_batch};
 use crate::context::{Context, Recipient, Report};
 use crate::events::*;
 use crate::fixture::{FakeKeys, TestContext, cluster, id, joined};
-use crate::protocol::message::Message;
+use crate::protocol::node_message::NodeMessage;
 
 struct CountingKeys {
     keys: FakeKeys,
@@ -133,7 +133,7 @@ fn many_invented_ids_do_not_prevent_a_pull_from_a_neighbor() {
     context.now.time = due;
     let timer = context.timers.take_due(due).expect("it is due");
     log.handle_timer(timer, &peers, &mut context.ctx());
-    let sent = context.sent();
+    let sent = context.take_transmits();
     assert!(
         matches!(&sent[..], [out] if out.to == Recipient::Node(id(4))),
         "{sent:?}"
@@ -151,7 +151,7 @@ fn many_invented_ids_cause_only_a_few_pulls_from_voters() {
         while let Some(timer) = context.timers.take_due(context.now.time) {
             log.handle_timer(timer, &no_peers(), &mut context.ctx());
         }
-        for out in context.sent() {
+        for out in context.take_transmits() {
             assert_eq!(
                 out.to,
                 Recipient::Node(id(1)),
@@ -181,10 +181,13 @@ fn responses(
         &no_peers(),
         &mut context.ctx(),
     );
-    let responses = context.sent().into_iter().map(|out| match out.message {
-        Message::Events(response) => response,
-        other => panic!("{other:?}"),
-    });
+    let responses = context
+        .take_transmits()
+        .into_iter()
+        .map(|out| match out.message {
+            NodeMessage::Events(response) => response,
+            other => panic!("{other:?}"),
+        });
     responses.collect()
 }
 
@@ -193,7 +196,7 @@ fn a_peer_that_pulls_without_pause_gets_only_its_share() {
     let (mut leader, mut context) = leader(&joins(2, 60));
     let start = follower().0.position();
     context.settings.events.pull_bytes_per_second_per_peer = 40_000;
-    context.sent();
+    context.take_transmits();
     let answered = (0..1_000)
         .filter(|_| !responses(&mut leader, &mut context, 2, start).is_empty())
         .count();
@@ -221,7 +224,7 @@ fn above_the_total_limit_pulls_are_redirected_to_other_peers() {
     let (mut leader, mut context) = leader(&joins(2, 60));
     let start = follower().0.position();
     context.settings.events.pull_bytes_per_second = 100_000;
-    context.sent();
+    context.take_transmits();
     let answers: Vec<EventsMessage> = (2..200)
         .flat_map(|peer| responses(&mut leader, &mut context, peer, start))
         .collect();
@@ -246,7 +249,7 @@ fn a_redirected_pull_goes_to_the_other_peers() {
         while let Some(timer) = context.timers.take_due(due) {
             log.handle_timer(timer, &no_peers(), &mut context.ctx());
         }
-        for out in context.sent() {
+        for out in context.take_transmits() {
             let Recipient::Node(peer) = out.to else {
                 panic!("{out:?}")
             };

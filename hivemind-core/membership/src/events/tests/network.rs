@@ -13,8 +13,9 @@ use crate::context::Context;
 use crate::context::timers::Timer;
 use crate::events::{EventLog, EventLogOutput, GossipPeers};
 use crate::fixture::{cluster, id};
-use crate::protocol::frame::{Channel, Frame, Header};
-use crate::protocol::message::{EventsMessage, MembershipMessage, Message};
+use crate::protocol::frame::{Channel, Header};
+use crate::protocol::message::{EventsMessage, MembershipMessage};
+use crate::protocol::node_message::{NodeFrame, NodeMessage};
 use crate::test_network::{Subsystem, TestNetwork};
 
 /// The interval at which a node pings a neighbor.
@@ -27,7 +28,7 @@ const REMOTE_PEERS: usize = 3;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Misbehavior {
-    /// It claims to have newer events, and answers pulls with old ones.
+    /// It claims to have newer events, and responds to pulls with old ones.
     ClaimsNewerEvents,
     /// It alters the events that it forwards.
     AltersEvents,
@@ -50,18 +51,18 @@ pub(super) struct Node {
 impl Subsystem for Node {
     type Output = EventLogOutput;
 
-    fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
+    fn handle_message(&mut self, sender: &Header, message: NodeMessage, ctx: &mut Context<'_>) {
         self.log
             .on_peer_position(sender.from, sender.index, sender.chain, ctx);
         match message {
-            Message::Membership(MembershipMessage::Ping { token }) => {
-                ctx.send(
+            NodeMessage::Membership(MembershipMessage::Ping { token }) => {
+                ctx.transmit(
                     sender.from,
                     Channel::Datagram,
-                    Message::Membership(MembershipMessage::Pong { token }),
+                    NodeMessage::Membership(MembershipMessage::Pong { token }),
                 );
             }
-            Message::Events(message) => {
+            NodeMessage::Events(message) => {
                 if let EventsMessage::Push(batch) | EventsMessage::PullResponse(batch) = &message {
                     self.received_events += batch.events.len();
                 }
@@ -78,10 +79,10 @@ impl Subsystem for Node {
         }
         ctx.set_timer(PING_INTERVAL, PING_TIMER);
         if let Some(to) = ctx.rng.sample(&self.peers.neighbors, 1).pop() {
-            ctx.send(
+            ctx.transmit(
                 to,
                 Channel::Datagram,
-                Message::Membership(MembershipMessage::Ping { token: 0 }),
+                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
             );
         }
     }
@@ -105,19 +106,20 @@ impl Subsystem for Node {
         None
     }
 
-    fn filter_outgoing(&mut self, _: NodeId, frame: &mut Frame, _: &mut Rng) -> bool {
+    fn filter_outgoing(&mut self, _: NodeId, frame: &mut NodeFrame, _: &mut Rng) -> bool {
         let position = self.log.position();
         frame.header.index = position.index;
         frame.header.chain = Header::chain_prefix(&position);
         self.pulls += usize::from(matches!(
             frame.message,
-            Message::Events(EventsMessage::Pull { .. })
+            NodeMessage::Events(EventsMessage::Pull { .. })
         ));
         if self.misbehavior == Some(Misbehavior::ClaimsNewerEvents) {
             frame.header.index = Index(u64::MAX);
         }
-        if let Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) =
-            &mut frame.message
+        if let NodeMessage::Events(
+            EventsMessage::Push(batch) | EventsMessage::PullResponse(batch),
+        ) = &mut frame.message
         {
             match self.misbehavior {
                 Some(Misbehavior::ClaimsNewerEvents) => {
@@ -127,7 +129,7 @@ impl Subsystem for Node {
                         .iter_mut()
                         .for_each(|logged| logged.index = Index(1));
                     frame.message =
-                        Message::Events(EventsMessage::PullResponse(std::mem::take(batch)));
+                        NodeMessage::Events(EventsMessage::PullResponse(std::mem::take(batch)));
                 }
                 Some(Misbehavior::AltersEvents) => {
                     batch.events.iter_mut().for_each(|logged| {

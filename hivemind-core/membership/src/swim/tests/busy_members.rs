@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 use hivemind_types::ids::NodeId;
 
 use super::network::{Network, id, ms, secs};
-use crate::protocol::message::{FailureReport, MembershipMessage, Message};
+use crate::protocol::message::{FailureReport, MembershipMessage};
+use crate::protocol::node_message::NodeMessage;
 
 /// The failure reports in the log, each with its sender and recipient.
 pub(super) fn reports(net: &Network) -> Vec<(NodeId, NodeId, FailureReport)> {
     let reports = net.sent().filter_map(|(from, to, message)| match message {
-        Message::Membership(MembershipMessage::FailureReport(report)) => {
+        NodeMessage::Membership(MembershipMessage::FailureReport(report)) => {
             Some((from, to, report.clone()))
         }
         _ => None,

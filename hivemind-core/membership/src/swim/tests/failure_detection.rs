@@ -153,7 +153,7 @@ fn a_node_that_receives_nothing_causes_no_confirmed_failure_of_others() {
         net.node(deaf).membership.unreachable().len() > 40,
         "it reaches no other member"
     );
-    // It answers no pings, so the reports about it are right.
+    // It responds to no pings, so the reports about it are right.
     assert!(
         net.confirmed_failures().iter().all(|node| *node == deaf),
         "{:?}",

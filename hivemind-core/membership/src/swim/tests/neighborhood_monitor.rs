@@ -6,7 +6,8 @@ use hivemind_types::ids::{Index, NeighborhoodId, NodeId};
 
 use super::neighborhoods::cluster_state_with;
 use super::network::{Network, id, secs};
-use crate::protocol::message::{MembershipMessage as Wire, Message};
+use crate::protocol::message::MembershipMessage as Wire;
+use crate::protocol::node_message::NodeMessage;
 
 const SIZE: u64 = 6;
 
@@ -19,7 +20,7 @@ fn five_neighborhoods() -> Network {
 fn keepalives(net: &Network) -> BTreeMap<NeighborhoodId, BTreeMap<(NodeId, NodeId), usize>> {
     let mut found: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
     for (from, to, message) in net.sent() {
-        if let Message::Membership(Wire::NeighborhoodKeepalive { neighborhood }) = message {
+        if let NodeMessage::Membership(Wire::NeighborhoodKeepalive { neighborhood }) = message {
             *found
                 .entry(*neighborhood)
                 .or_default()

@@ -15,8 +15,9 @@ use crate::context::Context;
 use crate::context::timers::Timer;
 pub(super) use crate::fixture::id;
 use crate::fixture::{apply, voter};
-use crate::protocol::frame::{Frame, Header};
-use crate::protocol::message::{FailureReport, MembershipMessage, Message};
+use crate::protocol::frame::Header;
+use crate::protocol::message::{FailureReport, MembershipMessage};
+use crate::protocol::node_message::{NodeFrame, NodeMessage};
 use crate::swim::{Membership, Output};
 use crate::test_network::{Subsystem, TestNetwork};
 
@@ -42,7 +43,7 @@ pub(super) struct Node {
     /// The members to which this node has no connection, so its frames do not leave.
     pub(super) unconnected: BTreeSet<NodeId>,
     /// Damages the messages that this node sends.
-    pub(super) mutate: Option<fn(&mut Rng, &mut Message)>,
+    pub(super) mutate: Option<fn(&mut Rng, &mut NodeMessage)>,
     pub(super) direct_failures: u64,
     pub(super) dropped_frames: u64,
     /// The members that enough others reported as failed to this node. Empty if it is not a voter.
@@ -74,13 +75,13 @@ impl Node {
 impl Subsystem for Node {
     type Output = Output;
 
-    fn handle_message(&mut self, sender: &Header, message: Message, ctx: &mut Context<'_>) {
+    fn handle_message(&mut self, sender: &Header, message: NodeMessage, ctx: &mut Context<'_>) {
         let latest = self.boots.entry(sender.from).or_insert(sender.boot);
         if *latest > sender.boot || !self.cluster_state.is_member(sender.from) {
             return;
         }
         *latest = sender.boot;
-        let Message::Membership(message) = message else {
+        let NodeMessage::Membership(message) = message else {
             panic!("membership only sends its own messages")
         };
         if let MembershipMessage::FailureReport(report) = &message {
@@ -116,7 +117,7 @@ impl Subsystem for Node {
         None
     }
 
-    fn filter_outgoing(&mut self, to: NodeId, frame: &mut Frame, rng: &mut Rng) -> bool {
+    fn filter_outgoing(&mut self, to: NodeId, frame: &mut NodeFrame, rng: &mut Rng) -> bool {
         if self.unconnected.contains(&to) {
             self.membership.handle_send_failure(to);
             return false;

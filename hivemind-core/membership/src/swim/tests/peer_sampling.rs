@@ -13,7 +13,8 @@ use super::neighborhoods::cluster_state_with;
 use super::network::{Network, id};
 use crate::context::{DropReason, Recipient};
 use crate::fixture::{FakeKeys, TestContext, apply, member};
-use crate::protocol::message::{MembershipMessage as Wire, Message};
+use crate::protocol::message::MembershipMessage as Wire;
+use crate::protocol::node_message::NodeMessage;
 use crate::swim::peer_sampling::PeerSampling;
 
 /// Runs only the peer sampling of each node. Time passes in rounds, in which the timer of each node
@@ -30,7 +31,7 @@ impl Model {
         let cluster_state = cluster_state_with(neighborhoods, size);
         let mut rng = Rng::new(seed);
         let nodes = cluster_state.member_ids().iter().map(|node| {
-            let mut context = TestContext::new(node.counter());
+            let mut context = TestContext::with_transmit_queue(node.counter());
             context.rng = rng.fork();
             let mut peers = PeerSampling::default();
             peers.start(1, &mut context.ctx());
@@ -69,14 +70,14 @@ impl Model {
                 self.nodes.get_mut(&node).expect("it is a member");
             peers.handle_timer(1, cluster_state, &voters, &mut context.ctx());
             let mut queue: Vec<_> = context
-                .sent()
+                .take_transmits()
                 .into_iter()
                 .map(|sent| (node, sent))
                 .collect();
             while let Some((from, sent)) = queue.pop() {
                 let (
                     Recipient::Node(to),
-                    Message::Membership(Wire::PeerSample {
+                    NodeMessage::Membership(Wire::PeerSample {
                         members,
                         reply_wanted,
                     }),
@@ -99,7 +100,7 @@ impl Model {
                         &mut context.ctx(),
                     )
                     .expect("a valid sample");
-                queue.extend(context.sent().into_iter().map(|sent| (to, sent)));
+                queue.extend(context.take_transmits().into_iter().map(|sent| (to, sent)));
             }
         }
     }
@@ -268,10 +269,10 @@ fn in_a_cluster_with_one_neighborhood_no_samples_are_sent() {
     let mut net = Network::new(5, 4);
     net.log = Some(Vec::new());
     net.run(Duration::from_secs(300));
-    let is_between_neighborhoods = |message: &Message| {
+    let is_between_neighborhoods = |message: &NodeMessage| {
         matches!(
             message,
-            Message::Membership(Wire::PeerSample { .. } | Wire::NeighborhoodKeepalive { .. })
+            NodeMessage::Membership(Wire::PeerSample { .. } | Wire::NeighborhoodKeepalive { .. })
         )
     };
     assert!(
@@ -298,12 +299,12 @@ fn with_pending_request() -> (PeerSampling, TestContext, ClusterState) {
     let cluster_state = cluster_state_with(4, 8)
         .state_for(id(2))
         .expect("it is a member");
-    let mut context = TestContext::new(2);
+    let mut context = TestContext::with_transmit_queue(2);
     let mut peers = PeerSampling::default();
     peers.start(1, &mut context.ctx());
     peers.add_candidates([hint(10, 1)], 3, &mut Rng::new(1), |_| true);
     peers.handle_timer(1, &cluster_state, &[], &mut context.ctx());
-    assert_eq!(context.sent().len(), 1);
+    assert_eq!(context.take_transmits().len(), 1);
     (peers, context, cluster_state)
 }
 
@@ -398,6 +399,6 @@ fn invalid_samples_are_dropped() {
         );
         assert!(matches!(result, Err(DropReason::Invalid(_))), "{members:?}");
     }
-    assert!(context.sent().is_empty());
+    assert!(context.take_transmits().is_empty());
     assert_eq!(known(&peers), [10]);
 }

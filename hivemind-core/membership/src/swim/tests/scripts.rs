@@ -15,7 +15,8 @@ use hivemind_types::wire::event::{Event, LeaveReason};
 
 use super::network::{CREATED, NEIGHBORHOOD, Network, id, ms};
 use crate::fixture::joined;
-use crate::protocol::message::{MembershipMessage as Wire, Message};
+use crate::protocol::message::MembershipMessage as Wire;
+use crate::protocol::node_message::NodeMessage;
 use crate::swim::identity::SwimIdentity;
 use crate::swim::packet::{SwimCodec, SwimPacket};
 use crate::test_network::Action;
@@ -136,9 +137,9 @@ fn execute(net: &mut Network, command: &str) -> String {
 }
 
 /// A message in one line of a script.
-fn show(message: &Message) -> String {
+fn show(message: &NodeMessage) -> String {
     match message {
-        Message::Membership(Wire::Swim { packet, .. }) => {
+        NodeMessage::Membership(Wire::Swim { packet, .. }) => {
             match SwimPacket::decode(
                 packet,
                 SwimCodec {
@@ -150,9 +151,9 @@ fn show(message: &Message) -> String {
                 Err(error) => format!("swim {error:?}"),
             }
         }
-        Message::Membership(Wire::Ping { .. }) => "ping".into(),
-        Message::Membership(Wire::Pong { .. }) => "pong".into(),
-        Message::Membership(Wire::PeerSample {
+        NodeMessage::Membership(Wire::Ping { .. }) => "ping".into(),
+        NodeMessage::Membership(Wire::Pong { .. }) => "pong".into(),
+        NodeMessage::Membership(Wire::PeerSample {
             members,
             reply_wanted,
         }) => {
@@ -166,10 +167,10 @@ fn show(message: &Message) -> String {
                 if *reply_wanted { "?" } else { "" }
             )
         }
-        Message::Membership(Wire::NeighborhoodKeepalive { neighborhood }) => {
+        NodeMessage::Membership(Wire::NeighborhoodKeepalive { neighborhood }) => {
             format!("keepalive of {}", neighborhood.0)
         }
-        Message::Membership(Wire::FailureReport(report)) => {
+        NodeMessage::Membership(Wire::FailureReport(report)) => {
             let names = |nodes: &[NodeId]| {
                 nodes
                     .iter()

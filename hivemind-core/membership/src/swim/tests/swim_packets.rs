@@ -10,10 +10,9 @@ use hivemind_types::testing::seeds::{seeds, share};
 
 use super::network::{CREATED, NEIGHBORHOOD, Network, id};
 use crate::context::DropReason;
-use crate::protocol::frame::{DATAGRAM_LIMIT, Frame, Header as FrameHeader, LeaderHeartbeat};
-use crate::protocol::message::{
-    FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage as Wire, Message,
-};
+use crate::protocol::frame::{DATAGRAM_LIMIT, Header as FrameHeader, LeaderHeartbeat};
+use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage as Wire};
+use crate::protocol::node_message::{NodeFrame, NodeMessage};
 use crate::swim::identity::SwimIdentity;
 use crate::swim::packet::{MAX_PACKET_BYTES, SwimCodec, SwimPacket, SwimPacketError};
 
@@ -130,9 +129,9 @@ fn a_decoded_packet_equals_the_encoded_one() {
 
 #[test]
 fn the_longest_swim_frame_fits_in_a_datagram() {
-    let frame = Frame {
+    let frame = NodeFrame {
         header: longest_header(),
-        message: Message::Membership(Wire::Swim {
+        message: NodeMessage::Membership(Wire::Swim {
             neighborhood: NeighborhoodId(u32::MAX),
             created: Index(u64::MAX),
             packet: Bytes::from(vec![0xFF; MAX_PACKET_BYTES]),
@@ -180,8 +179,8 @@ fn a_packet_with_a_broadcast_is_invalid() {
 }
 
 /// Damages a SWIM packet: a bit, a byte, a missing end, or random bytes.
-fn mutate(rng: &mut Rng, message: &mut Message) {
-    let Message::Membership(Wire::Swim { packet, .. }) = message else {
+fn mutate(rng: &mut Rng, message: &mut NodeMessage) {
+    let NodeMessage::Membership(Wire::Swim { packet, .. }) = message else {
         return;
     };
     let mut bytes = packet.to_vec();
@@ -399,8 +398,8 @@ fn the_longest_failure_report_fits_in_a_datagram() {
         failed: vec![NodeId::from_u64(u64::MAX); MAX_REPORTED_MEMBERS],
         suspected: Vec::new(),
     };
-    let message = Message::Membership(Wire::FailureReport(report));
-    let length = Frame {
+    let message = NodeMessage::Membership(Wire::FailureReport(report));
+    let length = NodeFrame {
         header: longest_header(),
         message,
     }

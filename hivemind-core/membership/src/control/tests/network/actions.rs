@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, ProposalId};
-use hivemind_types::wire::command::{Command, Outcome, Proposal};
+use hivemind_types::wire::command::Proposal;
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::JoinRequest;
 use protobuf::Message as _;
 use raft::eraftpb;
@@ -14,7 +15,9 @@ use super::join_requests::{key_of, request, signed};
 use super::{Network, Node, V1};
 use crate::context::Report;
 use crate::control::ControlPlane;
+use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::message;
+use crate::protocol::node_message::ControlGroupMessage;
 
 impl Network {
     pub(in crate::control::tests) fn control(&self, node: NodeId) -> &ControlPlane {
@@ -57,13 +60,17 @@ impl Network {
         })
     }
 
-    pub(in crate::control::tests) fn propose_as(&mut self, id: ProposalId, command: Command) {
+    pub(in crate::control::tests) fn propose_as(
+        &mut self,
+        id: ProposalId,
+        operation: ControlOperation,
+    ) {
         self.with(id.node, |host, ctx| {
-            host.control.as_mut().unwrap().propose(
+            host.control.as_mut().unwrap().propose_operation(
                 Proposal {
                     id,
                     time: ctx.now.wall,
-                    command,
+                    command: operation,
                 },
                 ctx,
             );
@@ -73,14 +80,14 @@ impl Network {
     pub(in crate::control::tests) fn propose(
         &mut self,
         node: NodeId,
-        command: Command,
+        operation: ControlOperation,
     ) -> ProposalId {
         let id = self.id(node);
-        self.propose_as(id, command);
+        self.propose_as(id, operation);
         id
     }
 
-    pub(in crate::control::tests) fn outcome(&self, id: ProposalId) -> Option<&Outcome> {
+    pub(in crate::control::tests) fn outcome(&self, id: ProposalId) -> Option<&ControlOutcome> {
         self.node(id.node).outcomes.get(&id)
     }
 
@@ -88,9 +95,9 @@ impl Network {
     pub(in crate::control::tests) fn propose_and_wait(
         &mut self,
         node: NodeId,
-        command: Command,
-    ) -> Outcome {
-        let id = self.propose(node, command);
+        operation: ControlOperation,
+    ) -> ControlOutcome {
+        let id = self.propose(node, operation);
         self.until(Duration::from_secs(8), "an outcome", |net| {
             net.outcome(id).is_some()
         });
@@ -123,7 +130,10 @@ impl Network {
         let key = join_request.key;
         let nonce = join_request.nonce;
         let outcome = self.propose_and_wait(through, signed(join_request));
-        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
+        assert!(
+            matches!(outcome, ControlOutcome::Committed { .. }),
+            "{outcome:?}"
+        );
         let node = self
             .control(through)
             .granted_node(key, nonce)
@@ -199,7 +209,7 @@ impl Network {
         });
     }
 
-    /// A voter receives a frame from a member, which does not answer its pings.
+    /// A voter receives a frame from a member, which does not respond to its pings.
     pub(in crate::control::tests) fn record_frame(&mut self, voter: NodeId, member: NodeId) {
         self.with(voter, |host, ctx| {
             host.control
@@ -266,7 +276,7 @@ impl Network {
         &mut self,
         from: NodeId,
         to: NodeId,
-        message: message::ControlMessage,
+        message: ControlGroupMessage,
     ) {
         self.with(to, |host, ctx| host.receive(from, message, ctx));
     }
@@ -280,20 +290,18 @@ impl Network {
 }
 
 /// Extracts the raft-rs message from a control message.
-pub(in crate::control::tests) fn raft(
-    message: &message::ControlMessage,
-) -> Option<eraftpb::Message> {
+pub(in crate::control::tests) fn raft(message: &ControlGroupMessage) -> Option<eraftpb::Message> {
     match message {
-        message::ControlMessage::Raft(bytes) => eraftpb::Message::parse_from_bytes(bytes).ok(),
-        message::ControlMessage::Forward(_)
-        | message::ControlMessage::Outcome { .. }
-        | message::ControlMessage::ReadIndex { .. }
-        | message::ControlMessage::ReadIndexResponse { .. }
-        | message::ControlMessage::SnapshotChunkRequest(_)
-        | message::ControlMessage::Query { .. }
-        | message::ControlMessage::Answer { .. }
-        | message::ControlMessage::NotInGroup { .. } => None,
-        message::ControlMessage::SnapshotChunk(part) => {
+        ControlGroupMessage::Raft(bytes) => eraftpb::Message::parse_from_bytes(bytes).ok(),
+        ControlGroupMessage::Forward(_)
+        | ControlGroupMessage::Outcome { .. }
+        | ControlGroupMessage::ReadIndex { .. }
+        | ControlGroupMessage::ReadIndexResponse { .. }
+        | ControlGroupMessage::SnapshotChunkRequest(_)
+        | ControlGroupMessage::Query { .. }
+        | ControlGroupMessage::Answer { .. }
+        | ControlGroupMessage::NotInGroup { .. } => None,
+        ControlGroupMessage::SnapshotChunk(part) => {
             eraftpb::Message::parse_from_bytes(&part.head).ok()
         }
     }

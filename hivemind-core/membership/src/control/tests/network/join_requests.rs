@@ -3,7 +3,7 @@
 use hivemind_types::ids::{NodeName, PublicKey};
 use hivemind_types::keys::{Keys, Purpose, hash};
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::Command;
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 
 use crate::fixture::FakeKeys;
@@ -34,7 +34,7 @@ pub(in crate::control::tests) fn request(name: &str, nonce: u64) -> JoinRequest 
     }
 }
 
-pub(in crate::control::tests) fn signed(request: JoinRequest) -> Command {
+pub(in crate::control::tests) fn signed(request: JoinRequest) -> ControlOperation {
     let signature = FakeKeys(request.key).sign(&Purpose::Join.digest(&codec::encode(&request)));
-    Command::Join(SignedJoin { request, signature })
+    ControlOperation::Join(SignedJoin { request, signature })
 }
