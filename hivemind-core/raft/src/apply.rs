@@ -160,7 +160,7 @@ impl<S: StateMachine> ApplyHandler<'_, S> {
             EntryContent::Unknown => return Err(Halt::Unknown),
             EntryContent::Command(bytes) => self.apply_encoded(bytes, result, ctx)?,
             EntryContent::ConfigurationChange(..) | EntryContent::LeaveJoint => {
-                // raft-rs cannot go back to an earlier configuration.
+                // raft-rs cannot roll back to an earlier configuration.
                 self.backlog.checkpoint = None;
                 voters = self.core.needed_voters();
                 self.apply_configuration(entry, result, ctx.now().time);
@@ -212,7 +212,7 @@ impl<S: StateMachine> ApplyHandler<'_, S> {
             return None;
         }
         let (last, state) = self.backlog.shortcut.take()?;
-        // The replica may have recovered by itself meanwhile.
+        // The replica may have recovered automatically meanwhile.
         if last <= self.core.raft.applied_index() {
             return None;
         }

@@ -1,7 +1,7 @@
 //! Committed entries wait here, for long if one needs data that this node cannot read.
 //!
 //! Such a replica is *stalled*. It still stores entries and votes. The failed command may have
-//! changed a part of the state, so the replica goes back to a clone, and applies the entries since
+//! changed a part of the state, so the replica rolls back to a clone, and applies the entries since
 //! then again. The stall ends in one of three ways:
 //!
 //! 1. The data is repaired. The replica tries the entry again at each tick.
@@ -39,7 +39,7 @@ const MANY_ENTRIES: usize = 128;
 
 type Entry = (u64, EntryContent);
 
-/// An earlier state. Going back to it also undoes the maintenance of files, as a restart does. A
+/// An earlier state. Rolling back to it also undoes the maintenance of files, as a restart does. A
 /// repair must drop it.
 pub(crate) struct Checkpoint<S> {
     pub(crate) state: S,
@@ -133,7 +133,7 @@ impl<S: StateMachine> Backlog<S> {
         self.next_entry().is_some_and(is_allowed) || self.can_take_shortcut()
     }
 
-    /// The index to which the state may go back.
+    /// The index to which the state may roll back.
     pub(crate) fn checkpoint_index(&self) -> Option<u64> {
         self.checkpoint
             .as_ref()?
@@ -146,8 +146,8 @@ impl<S: StateMachine> Backlog<S> {
         self.stalled_since.is_some() || self.awaits_state || self.has_diverged || self.is_hung
     }
 
-    /// The state of a program gets commands only when the owner allows it, up to about this size.
-    /// Raft goes on without them.
+    /// The state of an application gets commands only when the owner allows it, up to about this
+    /// size. Raft goes on without them.
     pub fn allow_commands(&mut self, bytes: usize) {
         self.allowed_bytes = bytes;
     }
@@ -157,7 +157,7 @@ impl<S: StateMachine> Backlog<S> {
         S::RUNS_PROGRAM && self.next_entry().is_some()
     }
 
-    /// Whether a call of the program has taken so long that the replica counts as stalled.
+    /// Whether a call of the application has taken so long that the replica counts as stalled.
     pub fn set_hung(&mut self, is_hung: bool) {
         self.is_hung = is_hung;
     }
@@ -218,7 +218,7 @@ impl<S: StateMachine> Backlog<S> {
             || (self.is_stalled() && core.raft.entry_bytes() >= MAX_STALLED_BYTES)
     }
 
-    /// Whether the copy is known to need another voter. Records that all voters have lost do not
+    /// Whether the replica is known to need another voter. Records that all voters have lost do not
     /// count.
     pub(crate) fn is_copy_impaired(&self, core: &GroupCore<S>) -> bool {
         let needs_repair = core.state.as_ref().is_some_and(S::needs_repair);

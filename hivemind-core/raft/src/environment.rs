@@ -95,7 +95,7 @@ pub struct Link {
 }
 
 impl Link {
-    /// When an answer is overdue that was requested at `since`, and may take `timeout` on a fast
+    /// When a response is overdue that was requested at `since`, and may take `timeout` on a fast
     /// link.
     pub fn overdue_at(self, since: Time, timeout: Duration) -> Time {
         let busy_until = self.progress_at.map_or(since, |at| at + PROGRESS_LIFETIME);

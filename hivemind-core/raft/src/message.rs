@@ -58,7 +58,7 @@ pub enum GroupMessage<C, O> {
         /// The id that the reader chose for the read.
         id: ProposalId,
     },
-    /// The answer to [`GroupMessage::ReadIndex`].
+    /// The response to [`GroupMessage::ReadIndex`].
     ReadIndexResponse {
         /// The id of the read.
         id: ProposalId,
@@ -83,14 +83,14 @@ pub enum GroupMessage<C, O> {
         id: ProposalId,
         /// The query.
         query: GroupRequest,
-        /// Whether the answer must include everything that was committed before the query.
+        /// Whether the response must include everything that was committed before the query.
         is_linearizable: bool,
     },
-    /// The answer to [`GroupMessage::Query`].
+    /// The response to [`GroupMessage::Query`].
     Answer {
         /// The id of the query.
         id: ProposalId,
-        /// The answer. `None`: the voter cannot answer now.
+        /// The response. `None`: the voter cannot respond now.
         answer: Option<Bytes>,
     },
 }
@@ -168,13 +168,13 @@ pub struct SnapshotChunkRequest {
 pub struct GroupRequest {
     /// The command or query, which only the group's data understands.
     pub body: Bytes,
-    /// The credential of the client for which the node sends it. `None`: the request has the rights
-    /// of the node. In the log it is always `None`.
+    /// The credential of the client for which the node sends it. `None`: the request has the
+    /// permissions of the node. In the log it is always `None`.
     pub credential: Option<PresentedSecret>,
 }
 
 impl<T: Into<Bytes>> From<T> for GroupRequest {
-    /// A request with the rights of the node.
+    /// A request with the permissions of the node.
     fn from(body: T) -> Self {
         GroupRequest {
             body: body.into(),

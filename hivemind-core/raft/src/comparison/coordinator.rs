@@ -17,8 +17,8 @@ use crate::{ComparisonFinding, ComparisonMessage, CopyChoice, Verdict};
 const MIN_PAUSE: Duration = Duration::from_secs(2);
 /// While rounds find the same fault, the pause doubles up to this many times.
 const MAX_DOUBLINGS: u32 = 4;
-/// A drift is a problem for at least this time, so that it reaches the log even if the contents are
-/// equal again.
+/// `hivemind problems` reports a drift for at least this time, so that it reaches the log even if
+/// the contents are equal again.
 const MIN_DRIFT_TIME: Duration = Duration::from_secs(5);
 
 /// Messages with their receivers.

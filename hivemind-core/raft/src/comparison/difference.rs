@@ -42,7 +42,7 @@ impl<S: StateMachine> ComparisonHandler<'_, S> {
     /// Call this after a restart, if a state with this end was set aside. The ranges and the
     /// majority are forgotten.
     pub fn resume_distrust(&mut self, end: LogEnd, snapshot: &RaftSnapshot) {
-        // If the majority has gone back, a later term can have a lower index.
+        // If the majority has rolled back, a later term can have a lower index.
         if snapshot.index <= end.index && snapshot.term <= end.term && self.core.has_other_voters()
         {
             self.backlog.majority = Some(BTreeSet::new());
@@ -50,7 +50,7 @@ impl<S: StateMachine> ComparisonHandler<'_, S> {
         }
     }
 
-    /// An operator has chosen this copy, although it differs.
+    /// An operator has chosen this replica, although it differs.
     pub(super) fn trust_again(&mut self) {
         if self.backlog.majority.take().is_none() {
             return;
@@ -64,7 +64,7 @@ impl<S: StateMachine> ComparisonHandler<'_, S> {
     }
 
     fn refuse(&mut self, difference: &Difference) {
-        // Going back would remove the marks.
+        // Rolling back would remove the marks.
         self.backlog.checkpoint = None;
         let can_go_on = self
             .core

@@ -253,8 +253,8 @@ impl<S: StateMachine> ComparisonHandler<'_, S> {
 
     fn take_request(&mut self, trusted: Option<CopyChoice>) {
         let trusted = trusted.filter(|choice| choice.seen >= self.comparison.changed_at);
-        // The majority that has outvoted this copy may be gone. If it is not, it outvotes the copy
-        // again.
+        // The majority that has outvoted this replica may be gone. If it is not, it outvotes the
+        // replica again.
         if trusted.is_some_and(|choice| choice.voter == self.core.node) {
             self.trust_again();
         }
@@ -266,8 +266,8 @@ impl<S: StateMachine> ComparisonHandler<'_, S> {
         }
     }
 
-    /// As the leader of a program's state machine: whether a round has followed the choice of an
-    /// operator since the last call.
+    /// As the leader of an application's state machine: whether a round has followed the choice of
+    /// an operator since the last call.
     pub fn take_accepted_choice(&mut self) -> bool {
         std::mem::take(&mut self.comparison.coordinator.has_accepted_choice)
     }

@@ -1,6 +1,6 @@
-//! Decides from the digests of one round which copies are wrong.
+//! Decides from the digests of one round which replicas are wrong.
 //!
-//! A copy is the *reference* if a majority of all voters agrees with it wherever another copy
+//! A replica is the *reference* if a majority of all voters agrees with it wherever another replica
 //! differs from it. Two majorities overlap, so two references cannot differ from each other.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,7 +52,7 @@ pub(super) struct Evidence {
     /// The operator's choice. In a region, it counts only if there is no reference.
     pub(super) trusted: Option<NodeId>,
     /// The voters that the last round has not compared. The operator has not chosen against their
-    /// copies.
+    /// replicas.
     pub(super) unseen: BTreeSet<NodeId>,
 }
 
@@ -73,7 +73,7 @@ impl Evidence {
     }
 
     /// Half way through an upgrade, the majority can have the wrong results. So only an operator
-    /// decides about the state of a program.
+    /// decides about the state of an application.
     pub(super) fn judge_program(&self) -> Judgment {
         match self.chosen() {
             Some(chosen) => self.judge_by(Some(chosen)),
@@ -150,7 +150,7 @@ impl Evidence {
                 > self.voters.len()
         };
         let differences = self.differences_from(candidate);
-        // A copy that cannot read the disputed range differs from none, and proves nothing.
+        // A replica that cannot read the disputed range differs from none, and proves nothing.
         !differences.is_empty() && differences.values().all(has_majority)
     }
 
@@ -192,7 +192,7 @@ impl Evidence {
         }
     }
 
-    /// Where the records of the first of these voters differ from another copy.
+    /// Where the records of the first of these voters differ from another replica.
     fn describe_difference(&self, differing: &BTreeSet<NodeId>) -> Option<String> {
         let first = self.digests.get(differing.first()?)?.records.as_ref()?;
         self.digests
@@ -204,7 +204,7 @@ impl Evidence {
     }
 }
 
-/// Whether the outvoted voters can take all that they need from this copy.
+/// Whether the outvoted voters can take all that they need from this replica.
 fn is_source(
     digest: &CopyDigest,
     reference: &CopyDigest,
@@ -220,9 +220,9 @@ mod tests {
     use super::ComparisonFinding::{Alone, Equal, Incomplete, Outvoted, Undecided};
     use super::*;
 
-    /// Each letter is the content of a voter's copy. A capital has another version, `-` gives no
+    /// Each letter is the content of a voter's replica. A capital has another version, `-` gives no
     /// digest, and the last round has not seen `u`. Returns the finding, and the positions of the
-    /// voters that must replace their copies.
+    /// voters that must replace their replicas.
     fn judge(copies: &str, trusted: Option<u64>) -> (ComparisonFinding, Vec<u64>) {
         let trusted = trusted.map(NodeId::from_u64);
         let mut evidence = Evidence {

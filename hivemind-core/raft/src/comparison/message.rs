@@ -1,4 +1,4 @@
-//! What the voters of a Raft group exchange to compare their copies. All of it needs the feature
+//! What the voters of a Raft group exchange to compare their replicas. All of it needs the feature
 //! `v0-1-3`.
 
 use std::collections::BTreeSet;
@@ -31,13 +31,13 @@ pub enum ComparisonMessage {
         digest: Option<Arc<CopyDigest>>,
     },
     /// From the leader, to each voter that has taken part. `difference` is set if the receiver must
-    /// replace its copy.
+    /// replace its replica.
     Verdict {
         verdict: Arc<Verdict>,
         difference: Option<Box<Difference>>,
     },
     /// From a voter of the group or of the cluster: an operator wants a round now. Without a
-    /// majority, the copy of `trusted` counts.
+    /// majority, the replica of `trusted` counts.
     Request { trusted: Option<CopyChoice> },
     /// From any member: the request of its survey with this number.
     StatusWanted { survey: u64 },
@@ -45,8 +45,8 @@ pub enum ComparisonMessage {
         survey: u64,
         status: Box<ComparisonStatus>,
     },
-    /// To all voters and learners of a state machine: the program of the sender supports a later
-    /// version than the log has.
+    /// To all voters and learners of a state machine: the application of the sender supports a
+    /// later version than the log has.
     Supports { version: u32 },
 }
 
@@ -57,11 +57,11 @@ impl ComparisonMessage {
     }
 }
 
-/// The copy that an operator has chosen. The choice is void if a later round has found something
+/// The replica that an operator has chosen. The choice is void if a later round has found something
 /// else than the operator has seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyChoice {
-    /// The voter that has the copy.
+    /// The voter that has the replica.
     pub voter: NodeId,
     /// The index of the last verdict that the operator has seen, or 0.
     pub seen: u64,
@@ -80,7 +80,7 @@ pub struct EffectSpan {
     pub sum: u64,
 }
 
-/// The digest of a whole copy at one index.
+/// The digest of a whole replica at one index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyDigest {
     /// The version of the hash. Only digests of the same version are compared.
@@ -94,35 +94,36 @@ pub struct CopyDigest {
 /// What a round has found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ComparisonFinding {
-    /// The copies of all voters are equal.
+    /// The replicas of all voters are equal.
     Equal,
-    /// The group has one voter, which can read its copy.
+    /// The group has one voter, which can read its replica.
     Alone,
-    /// No copies differ, but some could not be compared.
+    /// No replicas differ, but some could not be compared.
     Incomplete,
-    /// Some copies differ from a majority that agrees, or from the copy that an operator has
+    /// Some replicas differ from a majority that agrees, or from the replica that an operator has
     /// chosen.
     Outvoted,
-    /// Copies differ, and no majority agrees.
+    /// Replicas differ, and no majority agrees.
     Undecided,
 }
 
 /// The result of a round. Each voter is in one of its three sets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// The entry of the Raft log at which the copies were compared.
+    /// The entry of the Raft log at which the replicas were compared.
     pub index: u64,
     /// The start of the round, by the wall clock of the leader.
     pub time: Timestamp,
     /// What the sets amount to.
     pub finding: ComparisonFinding,
-    /// The voters whose copies count as correct.
+    /// The voters whose replicas count as correct.
     pub agreeing: BTreeSet<NodeId>,
-    /// The voters that are outvoted. Without a majority: all whose copy differs from another one.
+    /// The voters that are outvoted. Without a majority: all whose replica differs from another
+    /// one.
     pub differing: BTreeSet<NodeId>,
     /// The voters that gave no digest, or none that could be compared.
     pub unchecked: BTreeSet<NodeId>,
-    /// The voter whose copy an operator has chosen for this round, unless that choice was void.
+    /// The voter whose replica an operator has chosen for this round, unless that choice was void.
     pub trusted: Option<NodeId>,
     /// What differs, in words. Empty if nothing does, or if the group is not a region.
     #[serde(deserialize_with = "hivemind_types::internal::printable")]
@@ -130,7 +131,7 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Whether the other voters with a correct copy are a majority.
+    /// Whether the other voters with a correct replica are a majority.
     pub fn has_majority_without(&self, node: NodeId) -> bool {
         let voters = self.agreeing.len() + self.differing.len() + self.unchecked.len();
         self.agreeing.iter().filter(|voter| **voter != node).count() * 2 > voters
@@ -144,7 +145,7 @@ impl Verdict {
     }
 }
 
-/// The version of a program's state machine, as one of its voters sees it.
+/// The version of an application's state machine, as one of its voters sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionStatus {
     /// The version that the log has fixed.
@@ -152,11 +153,11 @@ pub struct VersionStatus {
     /// The highest version that a voter or learner supports.
     pub newest: u32,
     /// If that is a later one: the voters and learners that support no later version, or do not
-    /// answer.
+    /// respond.
     pub held_back_by: BTreeSet<NodeId>,
 }
 
-/// What a node knows about the comparison of a group's copies.
+/// What a node knows about the comparison of a group's replicas.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ComparisonStatus {
     /// The last entry that the node has applied. A round that begins later has a higher index.
@@ -169,24 +170,24 @@ pub struct ComparisonStatus {
     pub last: Option<Arc<Verdict>>,
     /// The index of the last of these verdicts that was not like the one before it.
     pub changed_at: u64,
-    /// The time of the last of these verdicts that found all copies equal.
+    /// The time of the last of these verdicts that found all replicas equal.
     pub equal_at: Option<Timestamp>,
     /// On the leader: the voters on which commands had other effects, until a round has followed.
     pub drifting: BTreeSet<NodeId>,
-    /// Whether the node waits for a replacement of its copy.
+    /// Whether the node waits for a replacement of its replica.
     pub has_diverged: bool,
-    /// Whether the node has repeatedly failed to read all of its copy, although no repair is going
-    /// on.
+    /// Whether the node has repeatedly failed to read all of its replica, although no repair is
+    /// going on.
     pub is_unreadable: bool,
     /// Whether the node is checking its files for damage. In a survey, that includes its logs.
     pub is_checking: bool,
     /// Whether the node knows of damage that it has not repaired yet. In a survey, that includes
     /// its logs.
     pub is_damaged: bool,
-    /// Only the state machine of a program has one.
+    /// Only the state machine of an application has one.
     pub version: Option<VersionStatus>,
-    /// Whether the copy of such a state machine has other results than this node has given as the
-    /// leader.
+    /// Whether the replica of such a state machine has other results than this node has given as
+    /// the leader.
     pub has_rewritten: bool,
     /// The text of a panic that has ended the comparisons on this node.
     #[serde(skip)]

@@ -1,5 +1,5 @@
-//! Compares the copies of the voters. Raft makes their logs equal, but a disk, a transfer or a bug
-//! can make their states differ.
+//! Compares the replicas of the voters. Raft makes their logs equal, but a disk, a transfer or a
+//! bug can make their states differ.
 //!
 //! Followers send the leader a running digest of the *effects* of their entries. A mismatch is a
 //! *drift*: it is reported, and starts a round. Only a *round*, which compares the contents, leads
@@ -7,16 +7,16 @@
 //!
 //! 1. The leader appends a *marker*, an entry without an effect. Each voter clones its state there.
 //! 2. Each voter reads its clone in steps, and sends the digest to the leader.
-//! 3. The leader tells each voter the verdict. An outvoted copy of a region is then replaced.
+//! 3. The leader tells each voter the verdict. An outvoted replica of a region is then replaced.
 //!
-//! The digest of a program's state is the sum of all its effects, so it needs no clone. Only an
-//! operator replaces such a copy.
+//! The digest of an application's state is the sum of all its effects, so it needs no clone. Only
+//! an operator replaces such a replica.
 //!
 //! # Why it is safe
 //!
 //! - Only digests of the same entries and of the same version are compared.
 //! - The digest of the leader counts like any other.
-//! - A voter takes a verdict only about the copy that it still has.
+//! - A voter takes a verdict only about the replica that it still has.
 //! - The choice of an operator counts only while the verdicts are like the verdict that the
 //!   operator has seen.
 //! - Nothing here is stored. After a start, a repair or a snapshot, a voter asks for a round until
@@ -101,7 +101,7 @@ impl<S: StateMachine> Comparison<S> {
         self.on_copy_changed(last_index);
     }
 
-    /// A snapshot or a repair changes the copy. What was known about it no longer counts.
+    /// A snapshot or a repair changes the replica. What was known about it no longer counts.
     fn on_copy_changed(&mut self, last_index: u64) {
         self.participant = Participant::unconfirmed(last_index);
     }
@@ -130,7 +130,7 @@ impl<S: StateMachine> Comparison<S> {
         judged != *voters || (voters.len() > 1 && now.since(*arrived_at) >= ROUND_INTERVAL)
     }
 
-    /// As the leader, compares the effects of a follower with the own ones. Returns the answer.
+    /// As the leader, compares the effects of a follower with the own ones. Returns the response.
     fn check_effects(
         &mut self,
         from: NodeId,
@@ -223,7 +223,7 @@ impl<S: StateMachine> Comparison<S> {
             drifting: coordinator.drifting(),
             has_diverged: backlog.has_diverged(),
             is_unreadable: participant.is_unreadable(),
-            // A stalled copy may never finish its check.
+            // A stalled replica may never finish its check.
             is_checking: !is_damaged && core.state.as_ref().is_some_and(S::is_scrubbing),
             is_damaged,
             version: None,

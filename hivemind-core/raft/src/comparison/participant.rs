@@ -39,7 +39,7 @@ pub(super) struct Participant<S: StateMachine> {
 }
 
 impl<S: StateMachine> Participant<S> {
-    /// A voter whose copy only a round after the entry `last_index` can confirm.
+    /// A voter whose replica only a round after the entry `last_index` can confirm.
     pub(super) fn unconfirmed(last_index: u64) -> Self {
         Participant {
             wanted: Some(last_index + 1),
@@ -61,7 +61,7 @@ impl<S: StateMachine> Participant<S> {
         });
     }
 
-    /// Answers the request of a leader. The voter has applied its log up to `applied`.
+    /// Responds to the request of a leader. The voter has applied its log up to `applied`.
     pub(super) fn answer(
         &mut self,
         leader: NodeId,
@@ -115,7 +115,7 @@ impl<S: StateMachine> Participant<S> {
     }
 
     /// Ends a round. Returns false if the verdict is not about a digest that this voter has given
-    /// of its present copy.
+    /// of its present replica.
     pub(super) fn accept_verdict(&mut self, from: NodeId, index: u64) -> bool {
         let sample = self.sample.as_ref().filter(|sample| sample.index == index);
         let Some(digest) = sample.and_then(|sample| sample.scan.digest()) else {

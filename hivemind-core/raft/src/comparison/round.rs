@@ -1,4 +1,4 @@
-//! One round on the leader: it asks each voter for its digest, until the voter has answered or is
+//! One round on the leader: it asks each voter for its digest, until the voter has responded or is
 //! given up.
 
 use std::collections::BTreeMap;
@@ -12,10 +12,10 @@ use super::judgment::Evidence;
 use crate::CopyDigest;
 
 const REQUEST_INTERVAL: Duration = Duration::from_secs(1);
-/// The round ends without a voter that has not answered for this time.
+/// The round ends without a voter that has not responded for this time.
 const MAX_SILENCE: Duration = Duration::from_secs(6);
-/// The same for a voter that answers, but gets no further. The indexes of a stream show no progress
-/// while they are read.
+/// The same for a voter that responds, but gets no further. The indexes of a stream show no
+/// progress while they are read.
 const MAX_STANDSTILL: Duration = Duration::from_mins(5);
 
 /// A voter whose digest is missing.
@@ -63,7 +63,7 @@ impl Round {
         if now < self.next_request {
             return Vec::new();
         }
-        // If this node was paused, the others had no request to answer.
+        // If this node was paused, the others had no request to respond to.
         let last_request = self.next_request - REQUEST_INTERVAL;
         self.awaited.retain(|_, voter| {
             last_request.since(voter.heard_at) < MAX_SILENCE

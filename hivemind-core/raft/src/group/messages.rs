@@ -81,11 +81,11 @@ impl<S: StateMachine> RaftGroup<S> {
         bytes: &Bytes,
         ctx: &mut S::Context<'_>,
     ) -> Result<(), &'static str> {
-        // A removed voter may still answer nodes that do not know of its removal yet.
+        // A removed voter may still respond to nodes that do not know of its removal yet.
         if !(self.core.accepts_raft_from(from)
             || (self.core.raft.is_in_configuration(from) && message_validation::is_answer(bytes)))
         {
-            // A former voter may answer a request from before its removal. It is not at fault.
+            // A former voter may respond to a request from before its removal. It is not at fault.
             if self.core.members.is_former(from) && message_validation::is_answer(bytes) {
                 return Ok(());
             }

@@ -57,7 +57,7 @@ pub struct RaftGroup<S: StateMachine> {
 
 impl<S: StateMachine> RaftGroup<S> {
     /// Whether the replica is stalled, or its disk cannot take the state of the leader. Other
-    /// voters must answer its requests.
+    /// voters must respond to its requests.
     pub fn stays_behind(&self) -> bool {
         self.backlog.is_stalled() || (!self.is_leader() && self.transfer.failure().is_some())
     }
@@ -327,7 +327,7 @@ impl<S: StateMachine> RaftGroup<S> {
             && !self.core.raft.has_pending_writes()
     }
 
-    /// Set if the state of a program gets no snapshot, or is near its limit. `title` names it.
+    /// Set if the state of an application gets no snapshot, or is near its limit. `title` names it.
     pub fn snapshot_problem(&self, title: &str, now: Time) -> Option<String> {
         self.snapshots.jobs.problem(
             title,

@@ -7,7 +7,7 @@
 //! | held | waits on the leader for the next write, or for a flush | it is refused, because this attempt is in no log |
 //! | appended | is in the log of the leader | its outcome is unknown |
 //!
-//! A repeated proposal can be in the log twice. The state remembers recent outcomes, so the second
+//! A retried proposal can be in the log twice. The state remembers recent outcomes, so the second
 //! entry changes nothing.
 
 use hivemind_types::ids::{NodeId, ProposalId};
@@ -386,7 +386,7 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Handles the leader's answer to a proposal of this node, or passes it on to the node whose
+    /// Handles the leader's response to a proposal of this node, or passes it on to the node whose
     /// proposal this one forwarded.
     pub(super) fn handle_outcome(
         &mut self,
@@ -450,8 +450,8 @@ impl<S: StateMachine> RaftGroup<S> {
         self.core.provide_entry(after)
     }
 
-    /// Requests the event index for a linearizable read. The answer follows once as
-    /// [`GroupOutput::ReadIndex`]. A repeated request with the same id has no effect.
+    /// Requests the event index for a linearizable read. The response follows once as
+    /// [`GroupOutput::ReadIndex`]. A retried request with the same id has no effect.
     pub fn read_index(&mut self, id: ProposalId, ctx: &mut S::Context<'_>) {
         self.read_handler().read_index(id, ctx)
     }

@@ -65,7 +65,7 @@ impl<S: StateMachine> RaftGroup<S> {
         }
     }
 
-    /// Whether a follower answered the leader recently.
+    /// Whether a follower responded to the leader recently.
     pub fn has_answered(&self, node: NodeId) -> bool {
         self.core.raft.has_answered(node)
     }

@@ -1,13 +1,13 @@
 //! Remembers which voter has forwarded the last request of each node.
 //!
-//! The answer of the leader takes this way too, because the direct link may be cut.
+//! The response of the leader takes this way too, because the direct link may be cut.
 
 use std::collections::BTreeMap;
 
 use hivemind_types::ids::NodeId;
 
 /// The maximum number of nodes whose requests arrive through another voter. More nodes only get
-/// direct answers.
+/// direct responses.
 const MAX_FORWARDERS: usize = 1024;
 
 #[derive(Default)]

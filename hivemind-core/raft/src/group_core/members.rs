@@ -1,7 +1,7 @@
 //! What a node knows about the voters and learners, besides the configuration in its state.
 //!
 //! That configuration can be old: the leader sends no entries to a removed node. So a node also
-//! learns of its removal from the event log, or from the answer to its request for a vote. Such
+//! learns of its removal from the event log, or from the response to its request for a vote. Such
 //! news counts only while it is newer than the state.
 //!
 //! A removed node starts no elections, but keeps its log and still votes. So wrong news can delay

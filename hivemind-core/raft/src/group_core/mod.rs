@@ -143,8 +143,8 @@ impl<S: StateMachine> GroupCore<S> {
         self.send_deferred(|follower| follower == node, ctx);
     }
 
-    /// Answers a request of another node, directly and through the voter that forwarded it. A large
-    /// answer takes only the way of its request.
+    /// Responds to a request of another node, directly and through the voter that forwarded it. A
+    /// large response takes only the way of its request.
     pub(crate) fn answer(
         &mut self,
         to: NodeId,
@@ -152,7 +152,7 @@ impl<S: StateMachine> GroupCore<S> {
         ctx: &mut S::Context<'_>,
     ) {
         let forwarder = self.forwarders.of(to);
-        // A caller that has its answer may read the data there next.
+        // A caller that has its response may read the data there next.
         self.send_deferred(
             |follower| follower == to || Some(follower) == forwarder,
             ctx,

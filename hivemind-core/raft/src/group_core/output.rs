@@ -12,7 +12,7 @@ use crate::{LogEnd, RaftWrite, StateMachine};
 pub enum GroupOutput<S: StateMachine> {
     /// Make these writes durable in their order, then call `handle_persisted` with the number.
     Persist { number: u64, writes: Vec<RaftWrite> },
-    /// This node is the leader and got a proposal. Pass it to `append`, or answer it with
+    /// This node is the leader and got a proposal. Pass it to `append`, or respond with
     /// `send_outcome`.
     Proposed {
         proposal: Proposal<S::Command>,
@@ -27,8 +27,8 @@ pub enum GroupOutput<S: StateMachine> {
     SnapshotInstalled,
     /// The outcome of a proposal of this node.
     Outcome { id: ProposalId, outcome: S::Outcome },
-    /// The answer to a read of this node. A copy of the state with this position is up to date for
-    /// the read. `None`: there was no answer in time.
+    /// The response to a read of this node. A replica of the state with this position is up to date
+    /// for the read. `None`: there was no response in time.
     ReadIndex {
         id: ProposalId,
         index: Option<Index>,

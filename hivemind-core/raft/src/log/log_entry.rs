@@ -16,7 +16,7 @@ use crate::VotingChange;
 /// The context of an early entry begins with this. Others have the id of their proposal there,
 /// which cannot begin with the first byte.
 const EARLY: &[u8] = b"\xffearly";
-/// The context of an empty entry at which the voters compare their copies.
+/// The context of an empty entry at which the voters compare their replicas.
 pub(crate) const COMPARISON_CONTEXT: &[u8] = b"\xffcomparison";
 
 /// The context of an entry whose command is applied before the entry with this index, instead of in

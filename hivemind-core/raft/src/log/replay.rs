@@ -102,10 +102,10 @@ impl<S: StateMachine> StoredLog<S> {
         })
     }
 
-    /// A copy that was set aside. Its commands have lost their indexes, so they get the last ones
-    /// of its log.
+    /// A replica that was set aside. Its commands have lost their indexes, so they get the last
+    /// ones of its log.
     pub fn of_commands(state: S, commands: &[Proposal<S::Command>], end: LogEnd) -> Self {
-        // The end of a copy from a backup does not count its commands.
+        // The end of a replica from a backup does not count its commands.
         let last = end.index.max(commands.len() as u64);
         let base = last - commands.len() as u64;
         let contents = commands

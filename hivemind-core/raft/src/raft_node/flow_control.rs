@@ -35,11 +35,11 @@ pub(crate) struct BulkAppends {
 
 impl BulkAppends {
     pub(crate) fn is_bulk(&mut self, raft: &Raft<RaftLog>, message: &Message) -> bool {
-        let Some(progress) = raft
-            .prs()
-            .get(message.to)
-            .filter(|_| message.get_msg_type() == MessageType::MsgAppend)
-        else {
+        // Only appends carry entries.
+        if message.get_msg_type() != MessageType::MsgAppend {
+            return false;
+        }
+        let Some(progress) = raft.prs().get(message.to) else {
             return false;
         };
         self.last.retain(|follower, last| {
@@ -109,10 +109,11 @@ pub(crate) fn intercept(
     message: Message,
 ) -> raft::Result<Option<Message>> {
     let follower = message.from;
-    let progress = raft
-        .prs()
-        .get(follower)
-        .filter(|_| raft.state == StateRole::Leader && message.term == raft.term);
+    // The progress of a follower counts only for the leader, and only in its term.
+    if raft.state != StateRole::Leader || message.term != raft.term {
+        return Ok(Some(message));
+    }
+    let progress = raft.prs().get(follower);
     let Some((state, matched)) = progress.map(|progress| (progress.state, progress.matched)) else {
         return Ok(Some(message));
     };
@@ -142,7 +143,7 @@ pub(crate) fn intercept(
         return Ok(None);
     }
     if is_old_news && message.index == matched && state == ProgressState::Probe {
-        // The answer to an empty probe. raft-rs ignores it, because it acknowledges no new entry.
+        // The response to an empty probe. raft-rs ignores it, because it acknowledges no new entry.
         let progress = raft
             .mut_prs()
             .get_mut(follower)
@@ -157,8 +158,8 @@ pub(crate) fn intercept(
 }
 
 /// An append message without entries, for a follower that may not get further entries now. Its
-/// answer shows whether the former ones were lost. `None` if the follower may get entries, or needs
-/// a snapshot.
+/// response shows whether the former ones were lost. `None` if the follower may get entries, or
+/// needs a snapshot.
 fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
     let progress = raft
         .prs()
@@ -181,7 +182,7 @@ fn empty_probe(raft: &Raft<RaftLog>, follower: u64) -> Option<Message> {
     Some(probe)
 }
 
-/// raft-rs answers each heartbeat response with further entries, whatever is on its way. It does
+/// raft-rs sends further entries after each heartbeat response, whatever is on its way. It does
 /// not while it sends a snapshot.
 fn step_without_sending_entries(raft: &mut Raft<RaftLog>, response: Message) -> raft::Result<()> {
     let follower = response.from;

@@ -60,7 +60,7 @@ impl<S: StateMachine> LogTail<'_, S> {
     /// The end of the log of this node. `None` like [`Self::final_state`].
     pub fn end(&self, keys: &dyn Keys) -> Option<LogEnd> {
         let time = match S::RUNS_PROGRAM {
-            // To apply the commands, the program would have to clone its state.
+            // To apply the commands, the application would have to clone its state.
             true => self
                 .proposals()
                 .iter()

@@ -109,8 +109,9 @@ impl RaftNode {
         self.raft.raft.commit_to_current_term()
     }
 
-    /// raft-rs answers an append below its commit index with that index. This acknowledges only the
-    /// entries up to `last_sent` instead, so that a new leader sends the next ones for comparison.
+    /// raft-rs responds to an append below its commit index with that index. This acknowledges only
+    /// the entries up to `last_sent` instead, so that a new leader sends the next ones for
+    /// comparison.
     pub(crate) fn limit_acknowledgement(&mut self, last_sent: u64) {
         if last_sent >= self.commit_index() || self.shares_history_with_leader() {
             return;

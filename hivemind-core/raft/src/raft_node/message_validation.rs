@@ -159,7 +159,7 @@ fn check(from: NodeId, message: &Message, receiver: &Receiver) -> Result<(), &'s
         MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse => Ok(()),
         MessageType::MsgHeartbeat | MessageType::MsgReadIndex => Ok(()),
         // A node with an empty log may have lost entries that it acknowledged, so it does not vote
-        // before it has a snapshot. Besides, raft-rs would answer with term zero, on which it
+        // before it has a snapshot. Besides, raft-rs would respond with term zero, on which it
         // panics.
         MessageType::MsgRequestVote | MessageType::MsgRequestPreVote
             if receiver.last_index == 0 =>

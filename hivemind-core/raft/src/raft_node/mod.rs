@@ -112,7 +112,7 @@ struct PendingWrite {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum StepResult {
     Handled,
-    /// raft-rs ignored it, for example a late answer from a removed voter.
+    /// raft-rs ignored it, for example a late response from a removed voter.
     Ignored,
     /// It proves that this node has forgotten entries that it acknowledged.
     EntriesForgotten,
@@ -381,7 +381,8 @@ impl RaftNode {
         self.raft.store().entry_bytes()
     }
 
-    /// Whether a follower answered an append or heartbeat message within the last election timeout.
+    /// Whether a follower responded to an append or heartbeat message within the last election
+    /// timeout.
     pub(crate) fn has_answered(&self, node: NodeId) -> bool {
         self.raft
             .raft
@@ -614,8 +615,8 @@ impl RaftNode {
         let _refused_during_transfer = self.raft.propose(Vec::new(), Vec::new());
     }
 
-    /// Appends an entry at which the voters compare their copies. Returns its index, unless raft-rs
-    /// accepts none now.
+    /// Appends an entry at which the voters compare their replicas. Returns its index, unless
+    /// raft-rs accepts none now.
     pub(crate) fn propose_marker(&mut self) -> Option<u64> {
         self.raft
             .propose(log_entry::COMPARISON_CONTEXT.to_vec(), Vec::new())
@@ -693,7 +694,7 @@ impl RaftNode {
     /// Tells raft-rs that all entries up to `index` are applied.
     pub(crate) fn set_applied_index(&mut self, index: u64) {
         self.applied_index = index;
-        // A replica that goes back to a checkpoint applies only commands again, which do not
+        // A replica that rolls back to a checkpoint applies only commands again, which do not
         // concern raft-rs.
         if index >= self.raft.raft.raft_log.applied {
             self.raft.advance_apply_to(index);

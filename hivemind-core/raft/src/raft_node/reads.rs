@@ -1,7 +1,7 @@
 //! The Raft messages of linearizable reads.
 //!
 //! They bypass raft-rs on the leader. It would ask all followers and learners for each read, and
-//! answer their responses with appends.
+//! send appends after their responses.
 
 use bytes::Bytes;
 use hivemind_types::ids::{NodeId, ProposalId};
@@ -46,7 +46,7 @@ impl RaftNode {
         self.raft.raft.prs().has_quorum(&nodes)
     }
 
-    /// A heartbeat whose response names the round. Followers of all versions answer it without
+    /// A heartbeat whose response names the round. Followers of all versions respond to it without
     /// waiting for their disks.
     pub(crate) fn confirmation_request(&self, to: NodeId, round: u64) -> Bytes {
         debug_assert!(

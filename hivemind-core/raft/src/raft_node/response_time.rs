@@ -1,15 +1,15 @@
-//! On the leader: how long a follower takes to answer. Appends and reads each have their own,
+//! On the leader: how long a follower takes to respond. Appends and reads each have their own,
 //! because only an append waits for a disk.
 
 use std::time::Duration;
 
 use hivemind_types::time::Time;
 
-/// A longer delay counts as this one, so that a few quick answers outweigh one pause.
+/// A longer delay counts as this one, so that a few quick responses outweigh one pause.
 const MAX_DELAY: Duration = Duration::from_millis(32);
 
-/// Times one message at a time. Messages have rising numbers, and an answer covers the earlier ones
-/// too.
+/// Times one message at a time. Messages have rising numbers, and a response covers the earlier
+/// ones too.
 ///
 /// The average spans about the last `ANSWERS` times.
 #[derive(Debug, Default)]

@@ -11,7 +11,7 @@
 //! | has the entries, and much to apply | their commit, so that it is done before the next round |
 //! | any, if the round is late, rounds are slow, or the voters or the leader are changing | the entries |
 //!
-//! All else is *deferred*: it joins the next append or answer for that follower, or leaves at the
+//! All else is *deferred*: it joins the next append or response for that follower, or leaves at the
 //! next tick.
 //!
 //! This only delays and joins messages, as a network may. So no time or estimate here can affect

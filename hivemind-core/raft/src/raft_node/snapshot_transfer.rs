@@ -1,6 +1,6 @@
 //! Transfers a Raft snapshot in chunks.
 //!
-//! The receiver requests each chunk, so only one is in transit at a time. It repeats a request if
+//! The receiver requests each chunk, so only one is in transit at a time. It retries a request if
 //! the chunk does not arrive. After an interruption the transfer continues where it stopped, if the
 //! sender still has the same snapshot. The receiver passes the complete snapshot to raft-rs after
 //! it has verified the hash.
@@ -21,7 +21,7 @@ pub const MAX_CHUNK: usize = 256 << 10;
 /// The size of the first chunk in bytes. Each chunk doubles the amount of transferred data, up to
 /// [`MAX_CHUNK`]. On a slow connection the receiver thus adapts its timeout early.
 const FIRST_CHUNK: usize = 16 << 10;
-/// The minimum time after which the receiver repeats a request.
+/// The minimum time after which the receiver retries a request.
 const MIN_RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The receiver waits at least this many times as long as for the last chunk, since the next one
 /// may be twice as large.
@@ -165,7 +165,7 @@ pub(crate) struct SnapshotReceiver {
     timer: RequestTimer,
 }
 
-/// When a receiver repeats its request for a chunk.
+/// When a receiver retries its request for a chunk.
 pub struct RequestTimer {
     /// The time of the last request.
     last_request: Time,
@@ -204,7 +204,7 @@ impl RequestTimer {
         self.chunk_requested_at = now;
     }
 
-    /// Whether the request must be repeated now. `Err` after too many attempts.
+    /// Whether the request must be retried now. `Err` after too many attempts.
     pub fn is_overdue(&mut self, now: Time) -> Result<bool, TooManyAttempts> {
         let first = MIN_RETRY_DELAY.max(self.last_chunk_time * SLOW_CHUNK_FACTOR);
         let delay = first * (1 << self.attempts.min(MAX_ATTEMPTS));
@@ -273,7 +273,7 @@ impl SnapshotReceiver {
         now: Time,
     ) -> Result<ChunkResult, &'static str> {
         if chunk.offset < self.bytes.len() as u64 {
-            // The first chunk also serves as an offer. Answer it even if it is a duplicate, so
+            // The first chunk also serves as an offer. Respond to it even if it is a duplicate, so
             // that the sender continues.
             return Ok(if chunk.offset == 0 {
                 ChunkResult::Incomplete(self.request(now))
@@ -317,7 +317,7 @@ impl SnapshotReceiver {
         }
     }
 
-    /// The repeated request and its recipient, if the chunk is overdue. `Err` after too many
+    /// The retried request and its recipient, if the chunk is overdue. `Err` after too many
     /// attempts.
     pub(crate) fn retry(
         &mut self,

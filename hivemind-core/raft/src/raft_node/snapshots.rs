@@ -49,7 +49,7 @@ impl<S: StateMachine> Offer<S> {
     }
 
     /// A request behind the end of the snapshot. It tells the sender that the transfer goes on, and
-    /// gets no answer.
+    /// gets no response.
     pub(crate) fn reminder(&self) -> SnapshotChunkRequest {
         SnapshotChunkRequest {
             digest: self.digest,
@@ -274,7 +274,7 @@ impl RaftNode {
         }
     }
 
-    /// Repeats the request for a chunk that did not arrive in time.
+    /// Retries the request for a chunk that did not arrive in time.
     pub(crate) fn retry_chunk_request(
         &mut self,
         now: Time,

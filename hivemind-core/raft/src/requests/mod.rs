@@ -1,4 +1,4 @@
-//! The requests that wait for an answer, and the protocol of reads.
+//! The requests that wait for a response, and the protocol of reads.
 
 pub(crate) mod pending_requests;
 pub(crate) mod read_index;

@@ -1,4 +1,4 @@
-//! Proposals and reads that wait for an answer, with their timeouts.
+//! Proposals and reads that wait for a response, with their timeouts.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -105,7 +105,7 @@ impl PendingRequests {
         ids
     }
 
-    /// Marks a read as confirmed. It may be answered when `raft_index` is applied.
+    /// Marks a read as confirmed. The response may be sent when `raft_index` is applied.
     pub(crate) fn confirm(&mut self, id: ProposalId, raft_index: u64) {
         let position = self
             .confirmed

@@ -1,11 +1,12 @@
 //! Linearizable reads (ReadIndex, Ongaro's thesis, section 6.4). The leader confirms with a quorum
-//! that it is still the leader. It answers after it has applied all entries that were committed
+//! that it is still the leader. It responds after it has applied all entries that were committed
 //! when the read arrived.
 //!
-//! A read is *pending* until the quorum has answered, then *confirmed* with a Raft index, and
+//! A read is *pending* until the quorum has responded, then *confirmed* with a Raft index, and
 //! *readable* when that index is applied. Each voter of that quorum was still in the leader's term
 //! after the read had begun. So no later leader had committed anything by then. A follower proves
-//! that with its answer to a later heartbeat, or with the term in its own request (`read_quorum`).
+//! that with its response to a later heartbeat, or with the term in its own request
+//! (`read_quorum`).
 
 use hivemind_types::ids::{Index, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
@@ -16,7 +17,7 @@ use crate::group_core::GroupCore;
 use crate::raft_node::reads::ReadMessage;
 use crate::{Channel, Environment as _, GroupMessage, GroupOutput, GroupTimer, StateMachine};
 
-/// Confirms and answers linearizable reads.
+/// Confirms linearizable reads, and responds to them.
 pub(crate) struct ReadHandler<'a, S: StateMachine> {
     pub(crate) core: &'a mut GroupCore<S>,
     pub(crate) pending: &'a mut PendingRequests,
@@ -259,7 +260,7 @@ impl<S: StateMachine> ReadHandler<'_, S> {
         Ok(())
     }
 
-    /// Handles the leader's answer to a read of this node, or passes it on to the node whose read
+    /// Handles the leader's response to a read of this node, or passes it on to the node whose read
     /// this one forwarded. A read without an index is tried again.
     pub(crate) fn handle_read_index_response(
         &mut self,
@@ -279,7 +280,7 @@ impl<S: StateMachine> ReadHandler<'_, S> {
             return Err("an answer to a read from a node that is not a voter");
         }
         // The index is that of an entry of the leader. If this node has committed another one
-        // there, it must not answer.
+        // there, it must not respond.
         let is_of_other_leader = raft_index <= self.core.raft.commit_index()
             && !self.core.raft.shares_history_with_leader();
         if id.node != self.core.node {
@@ -298,14 +299,14 @@ impl<S: StateMachine> ReadHandler<'_, S> {
             && self.pending.reads.contains_key(&id)
             && !self.pending.is_confirmed(id)
         {
-            // A repeated read may get several answers.
+            // A retried read may get several responses.
             self.pending.confirm(id, raft_index);
             self.answer_confirmed_reads(ctx);
         }
         Ok(())
     }
 
-    /// Answers the confirmed reads whose index is applied.
+    /// Responds to the confirmed reads whose index is applied.
     pub(crate) fn answer_confirmed_reads(&mut self, ctx: &mut S::Context<'_>) {
         self.confirm_reads(ctx);
         let Some(index) = self.core.state.as_ref().map(StateMachine::position) else {
@@ -334,8 +335,8 @@ impl<S: StateMachine> ReadHandler<'_, S> {
         }
     }
 
-    /// Answers the unconfirmed reads of other nodes when this node is no longer the leader. Those
-    /// nodes then ask another voter.
+    /// Responds to the unconfirmed reads of other nodes when this node is no longer the leader.
+    /// Those nodes then ask another voter.
     pub(crate) fn fail_remote_reads(&mut self, ctx: &mut S::Context<'_>) {
         for id in self.pending.take_unconfirmed() {
             self.core.answer(
@@ -358,7 +359,7 @@ impl<S: StateMachine> ReadHandler<'_, S> {
         self.retry_reads(ctx);
     }
 
-    /// Repeats unanswered reads, and gives up those whose timeout is over.
+    /// Retries unanswered reads, and gives up those whose timeout is over.
     pub(crate) fn retry_reads(&mut self, ctx: &mut S::Context<'_>) {
         let now = ctx.now().time;
         self.pending

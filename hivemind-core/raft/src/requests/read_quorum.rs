@@ -1,9 +1,9 @@
 //! On the leader: which followers to ask for the confirmation of a read, and which reads a quorum
 //! has confirmed.
 //!
-//! Each read starts a *round* with a higher number. A follower that answers a round confirms its
-//! read and all earlier ones. A voter that sends a read of its own is the *witness* of that read
-//! alone: its request may have been on its way while other reads began.
+//! Each read starts a *round* with a higher number. A follower that responds to a round confirms
+//! its read and all earlier ones. A voter that sends a read of its own is the *witness* of that
+//! read alone: its request may have been on its way while other reads began.
 //!
 //! The leader asks only as many followers as a quorum needs. Times decide which ones, but never
 //! whether a read is confirmed.
@@ -26,15 +26,15 @@ const ROUNDS_PER_MEASUREMENT: u64 = 64;
 pub(crate) struct UnconfirmedRead {
     pub(crate) id: ProposalId,
     pub(crate) round: u64,
-    /// The entry that must be applied before the answer.
+    /// The entry that must be applied before the response.
     pub(crate) raft_index: u64,
 }
 
 #[derive(Debug, Default)]
 struct Follower {
-    /// The last round that it has answered.
+    /// The last round that it has responded to.
     answered: u64,
-    /// A slow follower is rarely asked, so one quick answer must be enough to choose it again.
+    /// A slow follower is rarely asked, so one quick response must be enough to choose it again.
     delay: ResponseTime<1>,
 }
 

@@ -139,12 +139,13 @@ impl<S: StateMachine> Snapshots<S> {
         self.renewal.is_due = true;
     }
 
-    /// Why the last snapshot of a program's state has failed.
+    /// Why the last snapshot of an application's state has failed.
     pub fn snapshot_failure(&self) -> Option<&str> {
         self.jobs.failure.as_deref()
     }
 
-    /// While this is set, the state of a program gets no snapshot just because time has passed.
+    /// While this is set, the state of an application gets no snapshot just because time has
+    /// passed.
     pub fn keep_short_log(&mut self, keeps_log: bool) {
         self.jobs.keeps_short_log = keeps_log;
     }
@@ -152,7 +153,7 @@ impl<S: StateMachine> Snapshots<S> {
     /// How far the running flush or manifest is behind the writers, in the units of
     /// [`flush_backlog`](crate::LocalStorage::flush_backlog). 0 if neither is running.
     pub(crate) fn disk_backlog(&self, core: &GroupCore<S>) -> u64 {
-        // The snapshot of a program may hang in its own code, and must not stop its commands.
+        // The snapshot of an application may hang in its own code, and must not stop its commands.
         if S::RUNS_PROGRAM {
             return 0;
         }
@@ -174,8 +175,8 @@ impl<S: StateMachine> Snapshots<S> {
         self.jobs.unstarted.take()
     }
 
-    /// Set if the snapshot of the region `name` does not end. Without a program, only the disk can
-    /// be at fault.
+    /// Set if the snapshot of the region `name` does not end. Without an application, only the disk
+    /// can be at fault.
     pub fn hanging_snapshot(&self, name: &str, now: Time) -> Option<String> {
         let problem = || {
             format!(
@@ -308,7 +309,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         self.snapshots
             .jobs
             .start(state.clone(), plan, ctx.now().time);
-        // The state must not go back behind the snapshot.
+        // The state must not roll back behind the snapshot.
         self.backlog.retire_checkpoint(self.core);
     }
 
@@ -337,7 +338,7 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         let Some((snapshot, plan)) = self.snapshots.jobs.finish(ctx.now().time) else {
             return false;
         };
-        // Only the code of a program may fail. Any other panic stops the replica, as it does
+        // Only the code of an application may fail. Any other panic stops the replica, as it does
         // outside a job.
         assert!(
             S::RUNS_PROGRAM || self.snapshots.snapshot_failure().is_none(),

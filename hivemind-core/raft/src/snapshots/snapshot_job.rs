@@ -1,9 +1,9 @@
-//! Encodes the snapshots of a large state in a job, so that no command waits. Those of a program
-//! are paced by their cost.
+//! Encodes the snapshots of a large state in a job, so that no command waits. Those of an
+//! application are paced by their cost.
 //!
-//! A program encodes its whole state in one call, which may be slow, panic, or return too much. In
-//! each case the group goes on. It keeps its last snapshot and the log after that, so nothing is
-//! lost.
+//! An application encodes its whole state in one call, which may be slow, panic, or return too
+//! much. In each case the group goes on. It keeps its last snapshot and the log after that, so
+//! nothing is lost.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,7 +27,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 /// this time, or after [`REVIEW_FACTOR`] times the duration of the last one if that is longer.
 const REVIEW_INTERVAL: Duration = Duration::from_mins(10);
 const REVIEW_FACTOR: u32 = 1_000;
-/// A job that takes longer is a problem.
+/// `hivemind problems` reports a job that takes longer.
 const MAX_DURATION: Duration = Duration::from_mins(5);
 
 /// What is known about a snapshot before it is encoded.
@@ -81,7 +81,7 @@ impl SnapshotJobs {
         self.running.as_ref().map(|running| running.plan.index)
     }
 
-    /// Whether to start a job for a program. An urgent one waits only after a failure.
+    /// Whether to start a job for an application. An urgent one waits only after a failure.
     pub(crate) fn is_due(
         &self,
         is_urgent: bool,

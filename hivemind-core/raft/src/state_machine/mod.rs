@@ -51,7 +51,7 @@ pub trait StateMachine: LocalStorage<CatchUp: CatchUp<Self>> + Clone + Send + 's
     /// longer, so that less time is spent on snapshots.
     const HAS_LARGE_STATE: bool;
 
-    /// Whether the state runs the code of a program. Then a job encodes its snapshots, and the
+    /// Whether the state runs the code of an application. Then a job encodes its snapshots, and the
     /// owner decides when commands are applied.
     const RUNS_PROGRAM: bool = false;
 
@@ -88,11 +88,11 @@ pub trait StateMachine: LocalStorage<CatchUp: CatchUp<Self>> + Clone + Send + 's
     fn complete_outcome(&self, _outcome: &mut Self::Outcome) {}
 
     /// A wrapping sum that each entry changes alike on all voters. Its value may differ between
-    /// them, unless the state [runs a program](Self::RUNS_PROGRAM). `None` if the copies of this
+    /// them, unless the state [runs a program](Self::RUNS_PROGRAM). `None` if the replicas of this
     /// state are not compared.
     fn effects(&self) -> Option<u64>;
 
-    /// A clone without what may differ between correct copies.
+    /// A clone without what may differ between correct replicas.
     fn compared_part(&self) -> Self {
         self.clone()
     }
@@ -143,7 +143,7 @@ pub trait StateMachine: LocalStorage<CatchUp: CatchUp<Self>> + Clone + Send + 's
     /// a state with files needs this, to replace its snapshot while the log does not grow.
     fn request_entry(_group: GroupId, _leader: NodeId, _after: u64, _ctx: &mut Self::Context<'_>) {}
 
-    /// Calls a function with a clone, for a copy that continues without the other voters. If the
+    /// Calls a function with a clone, for a replica that continues without the other voters. If the
     /// function meets damage, the state is [repaired](LocalStorage::repair_alone), and the function
     /// begins again.
     fn continue_alone(

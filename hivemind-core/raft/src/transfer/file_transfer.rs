@@ -22,7 +22,7 @@ struct Waiting<T> {
     snapshot: T,
     files: Vec<FileId>,
     timer: RequestTimer,
-    /// Whether a request has no answer yet.
+    /// Whether a request has no response yet.
     has_asked: bool,
 }
 
@@ -111,7 +111,7 @@ impl<T> FileReceiver<T> {
         self.pause();
     }
 
-    /// The sender has offered a snapshot again, so it does not answer for the former one.
+    /// The sender has offered a snapshot again, so it does not respond for the former one.
     pub(crate) fn pause(&mut self) {
         self.waiting = None;
     }

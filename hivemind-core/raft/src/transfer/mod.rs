@@ -105,9 +105,9 @@ impl<S: StateMachine> StateTransfer<S> {
         }
     }
 
-    /// The state of a program that the leader has sent. The owner lets the program restore it, and
-    /// then calls [`TransferHandler::accept_offer`]. So a program that cannot read it keeps its own
-    /// data, and does not become a voter.
+    /// The state of an application that the leader has sent. The owner lets the application restore
+    /// it, and then calls [`TransferHandler::accept_offer`]. So an application that cannot read it
+    /// keeps its own data, and does not become a voter.
     pub fn offered_state(&self) -> Option<&S> {
         self.offer.as_ref().map(|offer| &offer.state)
     }
@@ -405,7 +405,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
         }
     }
 
-    /// Continues the transfer, and repeats an overdue request for a chunk.
+    /// Continues the transfer, and retries an overdue request for a chunk.
     pub(crate) fn tick(&mut self, ctx: &mut S::Context<'_>) {
         self.continue_transfer(ctx);
         let reminder = self

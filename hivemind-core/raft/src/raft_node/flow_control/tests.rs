@@ -158,7 +158,7 @@ impl Group {
         }
     }
 
-    /// The slow follower answers a heartbeat, but no append message.
+    /// The slow follower responds to a heartbeat, but not to an append message.
     fn exchange_heartbeats(&mut self) {
         self.leader().send_heartbeats();
         self.release(|message| {
