@@ -1,4 +1,4 @@
-//! Lets admission answer other nodes from the event log, without importing that subsystem.
+//! Lets admission respond to other nodes from the event log, without importing that subsystem.
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NodeId};
@@ -7,7 +7,7 @@ use hivemind_types::wire::event::Checkpoint;
 use crate::context::Context;
 use crate::protocol::message::EventBatch;
 
-/// What a member needs of its event log to answer other nodes.
+/// What a member needs of its event log to respond to other nodes.
 pub trait EventSource {
     /// The result of all events so far.
     fn cluster_state(&self) -> &ClusterState;

@@ -85,7 +85,7 @@ pub enum Write {
     /// Removes the logs of all Raft groups. [Slots](GroupId::slot) stay.
     DropRaftLogs {
         /// Whether to keep those of regions that operators created. If not, the node gives up its
-        /// id. It has then removed the log of each region whose copy it could set aside, so the
+        /// id. It has then removed the log of each region whose replica it could set aside, so the
         /// driver should keep the files of the others for an operator.
         keeps_regions: bool,
     },

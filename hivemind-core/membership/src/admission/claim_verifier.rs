@@ -167,7 +167,7 @@ impl ClaimVerifier {
     }
 
     /// Whether to accept that another process uses this id, although this node knows no members.
-    /// Other nodes answer only the later process, so this one would otherwise ask forever.
+    /// Other nodes respond only to the later process, so this one would otherwise ask forever.
     fn verify_duplicate_without_cluster_state(&mut self, peer: PublicKey, now: Time) -> bool {
         let (members, age) = self.add(peer, Claim::DuplicateId, now);
         // As long as no seed is known, the number of nodes that could respond is unknown too.

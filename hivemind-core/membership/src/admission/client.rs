@@ -1,5 +1,5 @@
-//! Requests to join, to resume after a restart, or to resync, repeats the request until there is an
-//! answer, and decides what follows from it.
+//! Requests to join, to resume after a restart, or to resync, retries the request until there is a
+//! response, and decides what follows from it.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -36,7 +36,7 @@ const MAX_BACKOFF_FACTOR: u32 = 6;
 const WITNESSES: usize = 2;
 /// While one member refuses a ship, the ship asks the others this often. That member may be wrong.
 const SEARCH_INTERVAL: Duration = Duration::from_mins(10);
-/// A restarted member with a site waits this long for an answer.
+/// A restarted member with a site waits this long for a response.
 const RESUME_TIMEOUT: Duration = Duration::from_secs(2);
 /// It waits this long for a snapshot.
 const RESYNC_TIMEOUT: Duration = Duration::from_secs(15);
@@ -46,7 +46,7 @@ const RESYNC_TIMEOUT: Duration = Duration::from_secs(15);
 struct Attempt {
     /// Identifies the timer of the current request.
     number: u64,
-    /// The nonce of the join request. Repetitions have the same one.
+    /// The nonce of the join request. Retries have the same one.
     nonce: Option<u64>,
     /// The id of the node's last membership, which the new one replaces.
     previous: Option<NodeId>,
@@ -60,7 +60,7 @@ struct Attempt {
     responses: JoinResponses,
     /// When the request was last sent.
     sent_at: Option<Time>,
-    /// When it was first sent, or when a part of the answer last arrived.
+    /// When it was first sent, or when a part of the response last arrived.
     progress_at: Time,
 }
 
@@ -123,8 +123,8 @@ impl Admission {
     }
 
     /// The node follows the generation that this voter has begun. The voter's signature on a
-    /// cluster state counts, and it answers requests. Forgets the request in the former generation,
-    /// and a grant that is being written.
+    /// cluster state counts, and it responds to requests. Forgets the request in the former
+    /// generation, and a grant that is being written.
     pub fn follow_generation(&mut self, voter: RecoveredVoter) {
         let previous = self.client.attempt.previous;
         self.finish_request();
@@ -152,7 +152,8 @@ impl Admission {
             .verify(peer, Claim::EventsCompacted, own, ctx)
     }
 
-    /// Sends the request that fits the phase of this node, and repeats it until there is an answer.
+    /// Sends the request that fits the phase of this node, and retries it until there is a
+    /// response.
     pub fn start_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.client.attempt.number += 1;
         self.client.attempt.sent_at = None;
@@ -160,9 +161,9 @@ impl Admission {
         self.send_request(self.client.attempt.number, own, ctx);
     }
 
-    /// Whether this node should act as a member with the state that it has, because no answer
-    /// comes. Its site must work while it is cut off, even if all its hosts have restarted. If the
-    /// membership has ended, the first member that knows will say so.
+    /// Whether this node should act as a member with the state that it has, because no response
+    /// comes. Its site must work while it is partitioned, even if all its hosts have restarted. If
+    /// the membership has ended, the first member that knows will say so.
     pub fn may_continue_alone(&self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> bool {
         let Some(state) = own
             .cluster_state
@@ -179,7 +180,7 @@ impl Admission {
         self.is_unanswered(own.phase, ctx)
     }
 
-    /// Whether the answer to a request to resume or to resync is overdue.
+    /// Whether the response to a request to resume or to resync is overdue.
     pub fn is_unanswered(&self, phase: Phase, ctx: &Context<'_>) -> bool {
         let timeout = match phase {
             // The node may need a certificate of a new CA first.
@@ -204,7 +205,7 @@ impl Admission {
             return;
         }
         let interval = ctx.settings.admission_retry;
-        // Each repetition would put further snapshots on a slow link.
+        // Each retry would put further snapshots on a slow link.
         let link = self.client.snapshots.sender().map_or_else(
             || ctx.timers.links.to_any(),
             |sender| ctx.timers.links.of_key(&sender),
@@ -240,7 +241,7 @@ impl Admission {
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
         // Each attempt dials other members. After a mass start, these handshakes would take the CPU
-        // time that the answers need.
+        // time that the responses need.
         let waited = ctx.now.time.since(self.client.attempt.progress_at);
         let interval = (waited / BACKOFF_DIVISOR).clamp(interval, interval * MAX_BACKOFF_FACTOR);
         let jitter = ctx.rng.duration_below(interval / 2);
@@ -380,7 +381,7 @@ impl Admission {
                 }
                 recipients_of_ship(&members, state, ctx)
             }
-            // After a restart, the future home voter is enough. Without an answer, the host
+            // After a restart, the future home voter is enough. Without a response, the host
             // continues anyway, and tries the others.
             Some(state)
                 if own.phase == Phase::Resuming
@@ -418,7 +419,8 @@ impl Admission {
         }
     }
 
-    /// Handles an answer. Answers to an earlier request or for an earlier membership are ignored.
+    /// Handles a response. Responses to an earlier request or for an earlier membership are
+    /// ignored.
     pub fn handle_answer(
         &mut self,
         peer: PublicKey,
@@ -551,7 +553,7 @@ impl Admission {
     ) -> Option<Output> {
         // The key still has a membership that this node does not know of. Ask again, and name it.
         if let ControlRefusal::StillMember { node } = refusal {
-            // If the request already named it, the timer repeats the request.
+            // If the request already named it, the timer retries the request.
             if self.client.attempt.previous.replace(node) != Some(node) {
                 let request = self.join_request(own, ctx);
                 ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, request);
@@ -573,7 +575,7 @@ impl Admission {
         is_accepted.then_some(Output::Refused(refusal))
     }
 
-    /// `peer` cannot answer, and names voters that can. Sends the request to some of them.
+    /// `peer` cannot respond, and names voters that can. Sends the request to some of them.
     fn follow_redirect(
         &mut self,
         peer: PublicKey,
@@ -715,7 +717,7 @@ impl Admission {
         if own.cluster_state.is_some_and(is_older) {
             return None;
         }
-        // A neighbor aboard that lacks the same events may answer first. That must not end the
+        // A neighbor aboard that lacks the same events may respond first. That must not end the
         // request.
         let has_no_news = |known: &ClusterState| {
             known.is_aboard(ctx.node)
@@ -735,7 +737,8 @@ impl Admission {
         }
     }
 
-    /// The last chunk of a large snapshot has arrived. It answers a join or resync request.
+    /// The last chunk of a large snapshot has arrived. It is the response to a join or resync
+    /// request.
     fn on_complete_snapshot(
         &mut self,
         peer: PublicKey,
@@ -783,8 +786,8 @@ fn recipients_of_ship(
     recipients
 }
 
-/// The time within which a correct member answers a join request. It gives up on the control plane
-/// after half of it.
+/// The time within which a correct member responds to a join request. It gives up on the control
+/// plane after half of it.
 fn join_response_timeout(ctx: &Context<'_>) -> Duration {
     ctx.settings.raft.proposal_timeout * 2 + ctx.timers.links.to_any().round_trip
 }

@@ -3,10 +3,10 @@
 //!
 //! | module | job |
 //! |---|---|
-//! | `client` | requests to join, to resume or to resync, and judges the answers |
-//! | `claim_verifier`, `join_responses` | decide when to believe an answer that no known voter gave |
+//! | `client` | requests to join, to resume or to resync, and judges the responses |
+//! | `claim_verifier`, `join_responses` | decide when to believe a response that no known voter gave |
 //! | `own_membership` | what this node knows about its own membership |
-//! | `server` | answers the requests of other nodes |
+//! | `server` | responds to the requests of other nodes |
 //! | `refused_joins` | reports the hosts that are turned away although the cluster has issued their token |
 //! | `refused_ships` | keeps from a ship what would stop it, and reports why it cannot return |
 //! | `snapshot_transfer` | carries a cluster state from the server to the client |
@@ -44,7 +44,7 @@ use crate::event_source::EventSource;
 use crate::protocol::control_outcome::ControlRefusal;
 use crate::protocol::message::ClusterSnapshot;
 
-/// What the node must do after an answer.
+/// What the node must do after a response.
 #[derive(Debug)]
 pub enum Output {
     /// The join was granted. The node is a member under the new id once that is durable.
@@ -133,7 +133,7 @@ impl Admission {
     }
 
     /// A member refuses this host of a ship. A false notice only slows it down until a voter
-    /// answers.
+    /// responds.
     pub fn on_ship_refused(&mut self, peer: PublicKey, refusal: ControlRefusal) {
         self.refused_by = Some(peer);
         self.refusal = Some(refusal);

@@ -115,13 +115,13 @@ pub fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSet<Featu
         .collect()
 }
 
-/// Whether another node has left or failed, restarts, or does not answer this node.
+/// Whether another node has left or failed, restarts, or does not respond to this node.
 pub fn is_down(node: NodeId, state: &ClusterState, unreachable: &OrdSet<NodeId>) -> bool {
     !state.is_member(node) || state.restarting().contains_key(&node) || unreachable.contains(&node)
 }
 
 /// Whether a host of a ship has followed a recovery, but still has only the state from before. It
-/// never voted, so it can go back to that.
+/// never voted, so it can fall back to that.
 pub fn can_postpone_recovery(identity: &Identity, state: &ClusterState) -> bool {
     identity.recovered_by.is_some()
         && state.epoch().generation < identity.epoch.generation

@@ -22,7 +22,7 @@ use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 const MAX_HOSTS: usize = 256;
 /// The maximum number of hosts that a problem names.
 const MAX_NAMED: usize = 3;
-/// A refusal is a problem for this time after the last attempt.
+/// `hivemind problems` reports a refusal for this time after the last attempt.
 const LIFETIME: Duration = Duration::from_mins(10);
 /// Within this time, a host may still succeed with another request.
 const GRACE_PERIOD: Duration = Duration::from_secs(5);
@@ -176,7 +176,7 @@ impl RefusedJoins {
     }
 }
 
-/// After the other refusals, the host continues by itself.
+/// After the other refusals, the host continues automatically.
 fn needs_operator(refusal: &ControlRefusal) -> bool {
     match refusal {
         ControlRefusal::Full { .. } => true,

@@ -2,7 +2,7 @@
 //!
 //! A node stops if it learns of a feature that it lacks, or follows a generation that has not
 //! admitted it. A ship has no operator for that. So the other members drop the frames of such a
-//! host, which then works as if it were cut off. This needs no help from the host, so it also
+//! host, which then works as if it were partitioned. This needs no help from the host, so it also
 //! protects older versions. An evicted host is never refused here: it must learn of its eviction.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,8 +29,8 @@ use crate::protocol::node_message::{NodeFrame, NodeMessage};
 const MAX_PEERS: usize = 16_384;
 /// The minimum time between two notices to a refused host.
 const NOTICE_INTERVAL: Duration = Duration::from_secs(20);
-/// A refusal is a problem for at least this time. By then, the voters have marked a member as cut
-/// off.
+/// `hivemind problems` reports a refusal for at least this time. By then, the voters have marked a
+/// member as cut off.
 const MIN_LIFETIME: Duration = Duration::from_secs(130);
 /// A voter remembers a host that is not admitted for this time, because its link may be down for
 /// most of the day.
@@ -227,8 +227,8 @@ impl RefusedShips {
         }
     }
 
-    /// Tells a host to retry slowly. The notice answers no request to join, so version 0.1.2
-    /// ignores it.
+    /// Tells a host to retry slowly. The notice is not a response to a join request, so version
+    /// 0.1.2 ignores it.
     fn notify(&mut self, peer: PublicKey, refusal: ControlRefusal, ctx: &mut Context<'_>) {
         let Some(host) = self
             .hosts

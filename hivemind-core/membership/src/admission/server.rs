@@ -1,5 +1,5 @@
-//! Answers requests of other nodes to join, to resume or to resync, and notifies those that do not
-//! know about their membership.
+//! Responds to requests of other nodes to join, to resume or to resync, and notifies those that do
+//! not know about their membership.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ struct PendingJoin {
     grant: Option<Grant>,
 }
 
-/// A join that was committed. The joiner gets its answer once this node has applied the event.
+/// A join that was committed. The joiner gets its response once this node has applied the event.
 #[derive(Clone, Copy, Debug)]
 struct Grant {
     index: Index,
@@ -190,7 +190,7 @@ impl Admission {
         }
     }
 
-    /// Forgets grants that could not be answered in time.
+    /// Forgets grants whose response could not be sent in time.
     pub fn expire_grants(&mut self, now: Time) {
         self.server
             .joins
@@ -335,8 +335,8 @@ impl Admission {
         if last > log.cluster_state().position().index || !self.may_notify(peer, ctx.now.time) {
             return;
         }
-        // The events that ended its membership, so that an evicted node does not join again by
-        // itself.
+        // The events that ended its membership, so that an evicted node does not join again
+        // automatically.
         if let Some(batch) = log.events_for_former_member(last, ctx) {
             ctx.transmit_to(
                 Recipient::Key(peer),
@@ -369,7 +369,7 @@ impl Admission {
     }
 
     /// Handles a frame of this cluster from another generation. One of the two nodes has to follow
-    /// the other. If that is the sender, this node informs it. Otherwise, this node answers, so
+    /// the other. If that is the sender, this node informs it. Otherwise, this node responds, so
     /// that the sender informs it: the sender may have no other reason to expect that, because the
     /// members of the former generation may have removed it, and send it nothing.
     ///
@@ -410,7 +410,7 @@ impl Admission {
         }
     }
 
-    /// Sends an empty answer, whose header shows the generation of this node.
+    /// Sends an empty response, whose header shows the generation of this node.
     fn show_generation(&mut self, peer: PublicKey, ctx: &mut Context<'_>) {
         if self.may_notify(peer, ctx.now.time) {
             ctx.transmit_to(
@@ -422,9 +422,10 @@ impl Admission {
     }
 
     /// A voter announces from time to time that a new generation has begun. It tells the members
-    /// that have not followed yet, and the lost voters: if these were only cut off, but for long,
-    /// both sides have removed each other's members and exchange no other message. The same holds
-    /// for a host that the former voters took for failed, and that does not know a restored voter.
+    /// that have not followed yet, and the lost voters: if these were only partitioned, but for
+    /// long, both sides have removed each other's members and exchange no other message. The same
+    /// holds for a host that the former voters took for failed, and that does not know a restored
+    /// voter.
     pub(super) fn announce_generation(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let Some(signed) = state.recovery() else {
             return;

@@ -130,10 +130,11 @@ impl SettingsUpdate {
 
     fn site_problem(&self, member: &MemberInfo) -> Option<String> {
         let wanted = self.wanted_site.as_ref().map(SiteName::as_str);
-        let fixed = self
-            .fixed_site
-            .as_ref()
-            .filter(|_| wanted != member.site())?;
+        // The cluster has accepted the site of the settings.
+        if wanted == member.site() {
+            return None;
+        }
+        let fixed = self.fixed_site.as_ref()?;
         let setting =
             wanted.map_or_else(|| "no site".to_owned(), |site| format!("the site {site}"));
         let option =

@@ -56,7 +56,7 @@ use crate::protocol::node_message::NodeMessage;
 const MAX_MEMBERS_PER_FRAME: usize = 1_000;
 /// A ship gets a snapshot of more members in chunks.
 const MAX_MEMBERS_PER_SHIP_FRAME: usize = 100;
-/// On a ship, a transfer without a chunk for this time gives way to the next answer.
+/// On a ship, a transfer without a chunk for this time gives way to the next response.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(10);
 /// The size of a chunk in bytes. Only the last one may be smaller.
 const DEFAULT_CHUNK_SIZE: usize = 256 << 10;
@@ -101,7 +101,7 @@ impl SnapshotSender {
         message: impl FnOnce(Box<ClusterSnapshot>) -> NodeMessage,
         ctx: &mut Context<'_>,
     ) {
-        // The requests that a peer has repeated during a slow handshake arrive together.
+        // The requests that a peer has retried during a slow handshake arrive together.
         if self.sent_at.get(&peer).is_some_and(|sent_at| {
             ctx.timers
                 .links
@@ -180,7 +180,7 @@ pub(super) struct SnapshotReceiver {
     interrupted: Option<IncomingSnapshot>,
     /// When the last chunk was requested.
     requested_at: Time,
-    /// A chunk has arrived since the node last repeated its request.
+    /// A chunk has arrived since the node last retried its request.
     chunk_received: bool,
     /// The sender of the last snapshot, which was complete but not accepted.
     rejected_sender: Option<PublicKey>,
@@ -208,8 +208,8 @@ impl SnapshotReceiver {
     }
 
     /// Continues the transfer if chunks keep arriving. Otherwise abandons it and returns false. The
-    /// node then repeats its request. A sender whose snapshot was rejected is skipped once, so that
-    /// it cannot always be the first to answer.
+    /// node then retries its request. A sender whose snapshot was rejected is skipped once, so that
+    /// it cannot always be the first to respond.
     pub(super) fn resume(&mut self, ctx: &mut Context<'_>) -> bool {
         if std::mem::take(&mut self.chunk_received) && self.request_next_chunk(ctx) {
             return true;
@@ -447,7 +447,7 @@ mod tests {
 
     #[test]
     fn after_a_rejected_snapshot_other_senders_go_first() {
-        let mut context = TestContext::new(3);
+        let mut context = TestContext::with_transmit_queue(3);
         let position = bootstrap().position();
         let mut receiver = SnapshotReceiver::default();
         assert!(
@@ -487,7 +487,7 @@ mod tests {
 
     #[test]
     fn a_ship_continues_an_interrupted_transfer_while_its_sender_delivers() {
-        let mut context = TestContext::new(3);
+        let mut context = TestContext::with_transmit_queue(3);
         let position = bootstrap().position();
         let bytes = vec![7; 2 * SHIP_RESPONSE];
         let incoming = IncomingSnapshot {

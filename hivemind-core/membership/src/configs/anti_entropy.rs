@@ -1,9 +1,9 @@
 //! Anti-entropy: two subscribers make their stores equal.
 //!
-//! One sends the hashes of its buckets. The other answers with the hashes of the leaves in the
+//! One sends the hashes of its buckets. The other responds with the hashes of the leaves in the
 //! buckets that differ. The first lists its versions in the leaves that differ. Then each side
-//! fetches the configs that it lacks. If the stores are equal, this takes one datagram and an
-//! answer.
+//! fetches the configs that it lacks. If the stores are equal, this takes one datagram and a
+//! response.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,7 +40,7 @@ struct OutgoingExchange {
     peer: NodeId,
     /// Only members that joined up to this event are compared.
     up_to: Index,
-    /// The time of the start, or of the last answer.
+    /// The time of the start, or of the last response.
     active_at: Time,
     /// The number of exchanges with this peer just before.
     previous: u32,
@@ -143,7 +143,7 @@ impl Configs {
     fn expire_requests(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let now = ctx.now.time;
         let timeout = ctx.settings.configs.offer_retry;
-        // A batch of configs takes longer than other answers.
+        // A batch of configs takes longer than other responses.
         self.fetches.expire(now, timeout * 4, &ctx.timers.links);
         self.anti_entropy.incoming.take_if(|incoming| {
             now > ctx
@@ -190,7 +190,7 @@ impl Configs {
         }
     }
 
-    /// A peer answers again. Both sides may have missed configs, and other unresponsive peers may
+    /// A peer responds again. Both sides may have missed configs, and other unresponsive peers may
     /// be back too.
     pub(super) fn peer_returned(
         &mut self,
@@ -285,7 +285,7 @@ impl Configs {
         })
     }
 
-    /// Answers the bucket hashes of a peer.
+    /// Responds to the bucket hashes of a peer.
     pub(super) fn handle_compare(
         &mut self,
         sender: NodeId,
@@ -310,7 +310,7 @@ impl Configs {
             .as_ref()
             .is_some_and(|outgoing| outgoing.peer == sender && !outgoing.is_answered);
         if is_crossing {
-            // Both started an exchange. The one with the later position answers, because it knows
+            // Both started an exchange. The one with the later position responds, because it knows
             // all members of the other.
             if index > own || (index == own && ctx.node < sender) {
                 return;
@@ -409,8 +409,8 @@ impl Configs {
         }
     }
 
-    /// Answers the leaf hashes of a peer with the versions in the leaves that differ. Returns false
-    /// if the message is invalid.
+    /// Responds to the leaf hashes of a peer with the versions in the leaves that differ. Returns
+    /// false if the message is invalid.
     pub(super) fn handle_leaf_hashes(
         &mut self,
         sender: NodeId,
@@ -425,6 +425,7 @@ impl Configs {
             .as_mut()
             .filter(|outgoing| outgoing.peer == sender && !outgoing.is_answered)
         else {
+            // The response is late or a duplicate, which is not the sender's fault.
             return true;
         };
         outgoing.has_more |= rest;
@@ -433,12 +434,13 @@ impl Configs {
         let is_ascending = theirs
             .windows(2)
             .all(|pair| pair[0].bucket < pair[1].bucket);
-        let Some(mut leaves) = self
-            .with_common_tree(sender, up_to, cluster, |common| {
-                common.differing_leaves(theirs)
-            })
-            .filter(|_| is_ascending)
-        else {
+        // A correct peer lists each bucket once, in order.
+        if !is_ascending {
+            return false;
+        }
+        let Some(mut leaves) = self.with_common_tree(sender, up_to, cluster, |common| {
+            common.differing_leaves(theirs)
+        }) else {
             return false;
         };
         let mut held =
@@ -466,8 +468,8 @@ impl Configs {
     }
 
     /// Handles the versions of a peer, and fetches newer ones. If `leaves` is empty, these are
-    /// versions that this node lacks. Otherwise they are all in these leaves, and the answer lists
-    /// versions that the peer lacks. Returns false if the message is invalid.
+    /// versions that this node lacks. Otherwise they are all in these leaves, and the response
+    /// lists versions that the peer lacks. Returns false if the message is invalid.
     pub(super) fn handle_versions(
         &mut self,
         sender: NodeId,

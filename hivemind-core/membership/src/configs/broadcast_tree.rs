@@ -185,12 +185,11 @@ impl Configs {
         cluster: &ClusterContext<'_>,
         ctx: &mut Context<'_>,
     ) {
-        let Some(version) = self
-            .store
-            .version(member)
-            .copied()
-            .filter(|_| self.store.hash_tree().includes(member))
-        else {
+        // Only a subscriber of the host is part of its tree.
+        if !self.store.hash_tree().includes(member) {
+            return;
+        }
+        let Some(version) = self.store.version(member).copied() else {
             return;
         };
         if self.subscribers.is_on_this_side(ctx.node)

@@ -9,12 +9,12 @@ use hivemind_types::ids::{NeighborhoodId, NodeId, SectionKind};
 use super::{ClusterContext, Configs, Output, placement};
 use crate::context::Context;
 
-/// After this many rounds without an answer, the synchronization ends. Hosts that return will offer
-/// their configs. It goes on if the node has no config of another host and got no answer at all:
-/// roles must not take that for an empty cluster.
+/// After this many rounds without a response, the synchronization ends. Hosts that return will
+/// offer their configs. It goes on if the node has no config of another host and got no response at
+/// all: roles must not take that for an empty cluster.
 const MAX_ROUNDS_WITHOUT_ANSWER: u32 = 5;
 /// Up to this many hosts are asked directly, because they have the latest version. For more, a
-/// replica answers for many.
+/// replica responds for many.
 const MAX_HOSTS_ASKED_DIRECTLY: usize = 64;
 /// The maximum number of neighborhoods that are asked in one round.
 const NEIGHBORHOODS_PER_ROUND: usize = 256;
@@ -31,7 +31,7 @@ pub(super) enum InitialSync {
     NotNeeded,
     /// The node compares its store with a peer.
     FromPeer {
-        /// Peers that did not answer, or are not complete themselves.
+        /// Peers that did not respond, or are not complete themselves.
         tried: BTreeSet<NodeId>,
     },
     /// No peer is complete, so the node asks hosts and replicas.
@@ -42,13 +42,13 @@ pub(super) enum InitialSync {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct HostFetch {
-    /// Hosts without an answer yet. A config from the cache may be old.
+    /// Hosts without a response yet. A config from the cache may be old.
     open: BTreeSet<NodeId>,
     /// How often each neighborhood was asked.
     attempts: BTreeMap<NeighborhoodId, usize>,
-    /// Rounds since the last answer.
+    /// Rounds since the last response.
     rounds: u32,
-    /// Whether any node has answered.
+    /// Whether any node has responded.
     has_answer: bool,
 }
 
@@ -76,7 +76,7 @@ impl Configs {
         self.choose_sync_source(cluster, ctx);
     }
 
-    /// Tries the next source if the last one did not answer. Call this periodically.
+    /// Tries the next source if the last one did not respond. Call this periodically.
     pub(super) fn continue_initial_sync(
         &mut self,
         cluster: &ClusterContext<'_>,
@@ -179,7 +179,7 @@ impl Configs {
                 .all(|peer| !cluster.reachable(*peer))
     }
 
-    /// A peer did not answer, or is not complete. It is not tried again.
+    /// A peer did not respond, or is not complete. It is not tried again.
     pub(super) fn sync_source_failed(&mut self, source: NodeId) {
         if let InitialSync::FromPeer { tried } = &mut self.initial_sync {
             tried.insert(source);
@@ -233,10 +233,9 @@ impl Configs {
                 .into_iter()
                 .filter(|&node| node != ctx.node && cluster.reachable(node))
                 .collect();
-            let replica = replicas
-                .get(attempt % replicas.len().max(1))
-                .filter(|_| !from_replica.is_empty());
-            requests.extend(replica.map(|&replica| (replica, from_replica)));
+            if !from_replica.is_empty() && !replicas.is_empty() {
+                requests.push((replicas[attempt % replicas.len()], from_replica));
+            }
         }
         if fetch.open.is_empty() {
             self.finish_initial_sync(cluster, ctx);
@@ -246,7 +245,7 @@ impl Configs {
         }
     }
 
-    /// Handles the answer of a host or replica: the configs of `received` came, and `sender` does
+    /// Handles the response of a host or replica: the configs of `received` came, and `sender` does
     /// not have those of `missing`.
     pub(super) fn handle_host_response(
         &mut self,
@@ -333,11 +332,8 @@ impl Configs {
             .into_iter()
             .filter(|&peer| !self.is_unavailable(peer, cluster))
             .collect();
-        if let Some(with) = ctx
-            .rng
-            .sample(&peers, 1)
-            .pop()
-            .filter(|_| !self.anti_entropy.is_comparing())
+        if let Some(with) = ctx.rng.sample(&peers, 1).pop()
+            && !self.anti_entropy.is_comparing()
         {
             self.start_exchange(with, 0, cluster, ctx);
         }

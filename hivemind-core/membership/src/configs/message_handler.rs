@@ -221,7 +221,7 @@ impl Configs {
         let mut received = BTreeSet::new();
         let mut any_news = false;
         let mut requested = self.requested.remove(&sender).unwrap_or_default();
-        // The sender must not choose how much work its answer causes. So only requested members
+        // The sender must not choose how much work its response causes. So only requested members
         // count, each once.
         let missing: Vec<NodeId> = missing
             .iter()

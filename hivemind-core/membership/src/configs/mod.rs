@@ -478,7 +478,7 @@ impl Configs {
                 }
             }
             Event::MemberUpdated { member, .. } => self.handle_member_update(member, cluster, ctx),
-            // A host of a ship tells its addresses after its join. A subscriber that is cut off
+            // A host of a ship tells its addresses after its join. A subscriber that is partitioned
             // does not count as a holder.
             Event::AddressesChanged { node, .. }
             | Event::RestartOverdue { node }

@@ -19,12 +19,12 @@ pub(super) struct OwnConfig {
     pub(super) signed: Option<Arc<SignedConfig>>,
     /// The highest seq that was used, or seen at another node.
     pub(super) seq: Seq,
-    /// The nodes that this version was offered to and that have not answered, with the time of the
+    /// The nodes that this version was offered to and that have not responded, with the time of the
     /// offer.
     pub(super) pending_offers: BTreeMap<NodeId, Time>,
     /// The nodes that held an earlier version. They are preferred.
     pub(super) former_holders: BTreeSet<NodeId>,
-    /// The nodes that did not answer an offer. Others are preferred.
+    /// The nodes that did not respond to an offer. Others are preferred.
     pub(super) failed_offers: BTreeSet<NodeId>,
     /// The nodes that hold this version.
     pub(super) holders: BTreeSet<NodeId>,
@@ -62,7 +62,7 @@ impl OwnConfig {
             .extend(std::mem::take(&mut self.holders));
     }
 
-    /// Gives up offers that got no answer for `timeout`.
+    /// Gives up offers that got no response for `timeout`.
     pub(super) fn expire_offers(&mut self, now: Time, timeout: Duration, links: &Links) {
         let late =
             |node: &NodeId, since: &mut Time| now >= links.get(*node).overdue_at(*since, timeout);

@@ -21,7 +21,7 @@ pub(super) fn listed_subscribers(
         .collect()
 }
 
-/// Its subscribers in its own site, which need its config while the site is cut off.
+/// Its subscribers in its own site, which need its config while the site is partitioned.
 pub(super) fn local_subscribers(
     cluster_state: &ClusterState,
     publisher: &MemberInfo,

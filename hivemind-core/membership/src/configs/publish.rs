@@ -39,7 +39,7 @@ struct Candidates {
     wanted: usize,
 }
 
-/// A ship repeats its offers ashore this many times less often. Its link may be down for weeks.
+/// A ship retries its offers ashore this many times less often. Its link may be down for weeks.
 const SHIP_SLOWDOWN: u32 = 8;
 /// A ship asks this often whether its config is still held ashore. A subscriber that has lost it
 /// cannot connect to the ship.
@@ -159,7 +159,7 @@ impl Configs {
         self.start_offers(cluster, ctx);
     }
 
-    /// Offers the node's own config, and repeats this until enough nodes hold it.
+    /// Offers the node's own config, and retries this until enough nodes hold it.
     pub(super) fn start_offers(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         self.send_offers(cluster, ctx);
         self.schedule_offers(ctx.settings.configs.offer_retry, ctx);
@@ -215,7 +215,7 @@ impl Configs {
     }
 
     /// Chooses as many subscribers as are missing. The home voter and holders of an earlier version
-    /// come first, and nodes that did not answer come last.
+    /// come first, and nodes that did not respond come last.
     fn choose_subscribers(
         &self,
         subscribers: &Candidates,
@@ -248,7 +248,7 @@ impl Configs {
         chosen
     }
 
-    /// Gives up offers without an answer, and sends more if too few nodes hold the config.
+    /// Gives up offers without a response, and sends more if too few nodes hold the config.
     pub fn handle_offer_timer(
         &mut self,
         round: u64,
@@ -340,7 +340,7 @@ impl Configs {
             wanted,
         };
         if own.site().is_some() {
-            // The listed subscribers may all be in a site that is cut off. Each node knows the
+            // The listed subscribers may all be in a site that is partitioned. Each node knows the
             // voters too.
             let voters = cluster.state.voters().filter(|voter| *voter != ctx.node);
             listed.nodes.extend(voters.filter(|voter| {
@@ -355,7 +355,7 @@ impl Configs {
             .retain(|node| !cluster.state.is_cut_off(*node) && !cluster.state.is_dormant(*node));
         if own.is_aboard() {
             listed.wanted = 1;
-            // Until the first voter has answered or failed, any other subscriber ashore would cost
+            // Until the first voter has responded or failed, any other subscriber ashore would cost
             // a second connection.
             if let Some(first) = ctx.timers.links.first_voter
                 && listed.nodes.contains(&first)

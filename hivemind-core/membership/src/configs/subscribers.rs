@@ -184,7 +184,11 @@ impl Subscribers {
 }
 
 fn ship_of(member: &MemberInfo) -> Option<&str> {
-    member.site().filter(|_| member.is_aboard())
+    if member.is_aboard() {
+        member.site()
+    } else {
+        None
+    }
 }
 
 fn subscribed_kinds(member: &MemberInfo) -> SectionKinds {

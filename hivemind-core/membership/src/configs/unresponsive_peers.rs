@@ -1,5 +1,5 @@
-//! Finds peers that do not answer messages about configs. Most peers are outside the neighborhood
-//! that SWIM monitors.
+//! Finds peers that do not respond to messages about configs. Most peers are outside the
+//! neighborhood that SWIM monitors.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,13 +11,13 @@ use crate::context::links::Links;
 
 #[derive(Debug, Default)]
 pub(super) struct UnresponsivePeers {
-    /// When the first message without an answer was sent.
+    /// When the first message without a response was sent.
     waiting_since: BTreeMap<NodeId, Time>,
     unresponsive: BTreeSet<NodeId>,
 }
 
 impl UnresponsivePeers {
-    /// A message was sent that needs an answer.
+    /// A message was sent that needs a response.
     pub(super) fn expect_response(&mut self, node: NodeId, now: Time) {
         self.waiting_since.entry(node).or_insert(now);
     }
@@ -28,7 +28,7 @@ impl UnresponsivePeers {
         self.unresponsive.remove(&node)
     }
 
-    /// Marks nodes as unresponsive if their answer is late by more than `timeout`. Returns the
+    /// Marks nodes as unresponsive if their response is late by more than `timeout`. Returns the
     /// newly marked ones.
     pub(super) fn expire(&mut self, now: Time, timeout: Duration, links: &Links) -> Vec<NodeId> {
         let late: Vec<NodeId> = self

@@ -92,9 +92,9 @@ pub struct Links {
     /// On a ship: the voter to which this node keeps its connection, while that works. Requests go
     /// there first.
     pub home_voter: Option<NodeId>,
-    /// On a ship: whether the last voter that this node has tried did not answer.
+    /// On a ship: whether the last voter that this node has tried did not respond.
     pub is_uplink_down: bool,
-    /// On a ship: the voter that this node tries first after its start, until any has answered or
+    /// On a ship: the voter that this node tries first after its start, until any has responded or
     /// failed.
     pub first_voter: Option<NodeId>,
 }
@@ -124,7 +124,7 @@ impl Links {
         self.links.get(key).copied().unwrap_or_default()
     }
 
-    /// The link for a request that any peer may answer: the shortest round trip, and the latest
+    /// The link for a request that any peer may respond to: the shortest round trip, and the latest
     /// progress.
     pub fn to_any(&self) -> Link {
         let round_trip = self

@@ -55,7 +55,7 @@ pub enum Report {
     /// A member reported to this node, the leader, that it cannot reach another member. Reported
     /// once per failure.
     FailureReported {
-        /// The member that does not answer.
+        /// The member that does not respond.
         suspect: NodeId,
         /// The member whose probes fail.
         reporter: NodeId,

@@ -14,7 +14,7 @@ use hivemind_types::time::Time;
 use super::links::Links;
 use super::transmit::Transmits;
 
-/// A delay of this length makes the node late. A suspect answers a ping, or is pinged again, in
+/// A delay of this length makes the node late. A suspect responds to a ping, or is pinged again, in
 /// about the same time.
 const TOLERATED_DELAY: Duration = Duration::from_millis(250);
 /// The node stays late for this long after the last such delay, while it reads the frames that have
@@ -30,8 +30,8 @@ pub enum Timer {
         /// The group.
         group: GroupId,
     },
-    /// Retries or gives up the proposals and reads that a Raft group has not answered in time, or
-    /// asks further followers.
+    /// Retries or gives up the proposals and reads that a Raft group has not responded to in time,
+    /// or asks further followers.
     RaftRequests {
         /// The group.
         group: GroupId,
@@ -43,7 +43,7 @@ pub enum Timer {
         /// Increases with each membership of the node.
         round: u64,
     },
-    /// Retries or gives up proposals and reads that got no answer in time.
+    /// Retries or gives up proposals and reads that got no response in time.
     PendingRequests,
     /// The leader adds voters, removes failed members and compacts the event log.
     Housekeeping,
@@ -61,12 +61,12 @@ pub enum Timer {
         /// Identifies the probe.
         round: u64,
     },
-    /// The node stops answering probes of its former neighborhood.
+    /// The node stops responding to probes of its former neighborhood.
     Overlap {
         /// The SWIM instance of that neighborhood.
         instance: u64,
     },
-    /// Asks the next remote peer for a sample of members, or checks whether the last one answered.
+    /// Asks the next remote peer for a sample of members, or checks whether the last one responded.
     PeerSample {
         /// Increases with each membership of the node.
         round: u64,
@@ -81,7 +81,7 @@ pub enum Timer {
         /// Only the latest one counts.
         round: u64,
     },
-    /// Pulls missing events after a random delay, or gives up a pull that got no answer.
+    /// Pulls missing events after a random delay, or gives up a pull that got no response.
     Pull {
         /// Identifies the pull.
         attempt: u64,
@@ -91,12 +91,12 @@ pub enum Timer {
         /// Identifies the announcement.
         round: u64,
     },
-    /// Repeats a join, resume or resync request that got no answer.
+    /// Retries a join, resume or resync request that got no response.
     Admission {
         /// Identifies the request.
         attempt: u64,
     },
-    /// Offers the node's own config again to nodes that did not answer.
+    /// Offers the node's own config again to nodes that did not respond.
     Offer {
         /// Increases with each version of the config and with each membership.
         round: u64,

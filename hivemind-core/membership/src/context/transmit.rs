@@ -40,7 +40,7 @@ pub struct Transmit {
 /// Where the outgoing messages of subsystems go.
 #[derive(Debug, Default)]
 pub enum Transmits {
-    /// A program drives a subsystem without a machine, and expects the messages in its
+    /// An application drives a subsystem without a machine, and expects the messages in its
     /// [`Outbox`](crate::context::Outbox).
     #[default]
     InOutbox,

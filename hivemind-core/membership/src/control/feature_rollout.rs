@@ -1,5 +1,5 @@
-//! Decides when the cluster enables a feature by itself: when every admitted host has supported it
-//! for [`AUTO_ENABLE_AFTER`].
+//! Decides when the cluster enables a feature automatically: when every admitted host has supported
+//! it for [`AUTO_ENABLE_AFTER`].
 //!
 //! Until then, the log must stay readable for older versions, so this is not part of the replicated
 //! state. Each voter derives it from the events, and keeps it in its cache. Whatever a voter has
@@ -77,18 +77,13 @@ impl Support {
         }
         let new_events =
             usize::try_from(current.index.0.saturating_sub(seen.index.0)).unwrap_or(usize::MAX);
-        match state
-            .tail
-            .len()
-            .checked_sub(new_events)
-            .filter(|_| is_same_history)
-        {
-            Some(first_new) => {
+        match state.tail.len().checked_sub(new_events) {
+            Some(first_new) if is_same_history => {
                 self.observed = self.observed.saturating_add(elapsed);
                 self.position = current;
                 self.read_events(feature, state, first_new);
             }
-            None => *self = Support::new(feature, state),
+            _ => *self = Support::new(feature, state),
         }
     }
 
@@ -146,7 +141,7 @@ fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, 
 }
 
 /// Whether only an operator may enable a feature, because it could take instances out of the
-/// answers that clients get.
+/// responses that clients get.
 ///
 /// With `v0-1-3`, sites that name different datacenters of Consul get separate catalogs. Hosts can
 /// declare these names only afterwards, so the voters must assume that they differ. The hosts
@@ -237,10 +232,10 @@ impl FeatureRollout {
         feature: &FeatureName,
         state: &ReplicatedState,
     ) -> Option<FeatureProgress> {
-        self.pending
-            .get(feature)
-            .filter(|_| !state.cluster_state.features().contains(feature))
-            .map(|support| support.progress(state))
+        if state.cluster_state.features().contains(feature) {
+            return None;
+        }
+        Some(self.pending.get(feature)?.progress(state))
     }
 
     /// The features that are not held back, need no operator, and that every admitted host has

@@ -12,8 +12,8 @@
 //!
 //! A node sends a command as a [`Proposal`] to any voter. The voter forwards it to the leader,
 //! which appends it to the Raft log. After it is committed, every voter and learner applies it to
-//! its copy of the replicated state (module `state`), with the same result. A command produces at
-//! most one event, plus changes of neighborhoods.
+//! its replica of the replicated state (module `state`), with the same result. A command produces
+//! at most one event, plus changes of neighborhoods.
 //!
 //! | type | does |
 //! |---|---|
@@ -375,8 +375,8 @@ impl ControlPlane {
         self.process(ctx);
     }
 
-    /// Requests the event index for a linearizable read. The answer follows once as
-    /// [`ControlOutput::ReadIndex`]. A repeated request with the same id has no effect.
+    /// Requests the event index for a linearizable read. The response follows once as
+    /// [`ControlOutput::ReadIndex`]. A retried request with the same id has no effect.
     pub fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
         self.group.read_index(id, ctx);
         self.process(ctx);
@@ -460,7 +460,11 @@ impl ControlPlane {
                 .outages
                 .record_own_report(report, ctx.now.time);
         }
-        let Some(state) = self.group.state().filter(|_| self.group.is_leader()) else {
+        // Only the leader decides whether a member has failed.
+        if !self.group.is_leader() {
+            return;
+        }
+        let Some(state) = self.group.state() else {
             return;
         };
         for suspect in self.leader.failure_reports.add(

@@ -159,11 +159,9 @@ impl EventLog {
             .earlier
             .last()
             .is_some_and(|last| last.index.next() == floor);
-        self.earlier
-            .iter()
-            .filter(move |_| is_contiguous)
-            .cloned()
-            .chain(self.tail.events())
+        // The caller expects consecutive events.
+        let earlier: &[LogEvent] = if is_contiguous { &self.earlier } else { &[] };
+        earlier.iter().cloned().chain(self.tail.events())
     }
 
     /// The index of the first event that this node can send to peers.

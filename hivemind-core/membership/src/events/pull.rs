@@ -255,7 +255,7 @@ impl PullState {
         self.may_ask_voters = false;
     }
 
-    /// `peer` answered with events up to `last`.
+    /// `peer` responded with events up to `last`.
     pub(super) fn on_response(
         &mut self,
         peer: NodeId,

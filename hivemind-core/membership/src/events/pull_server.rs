@@ -1,4 +1,4 @@
-//! Answers pulls of other nodes with events, within a rate limit.
+//! Responds to pulls of other nodes with events, within a rate limit.
 
 use std::collections::BTreeMap;
 

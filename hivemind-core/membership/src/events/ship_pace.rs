@@ -79,8 +79,8 @@ impl ShipPace {
             return false;
         }
         let is_overdue = now.since(*self.deferred_since.get_or_insert(now)) >= MAX_DEFERRAL;
-        // A control message answers a caller aboard, which then waits for its event. A voter
-        // announces only events that the ship needs.
+        // A control message is a response to a caller aboard, which then waits for its event. A
+        // voter announces only events that the ship needs.
         if matches!(message, NodeMessage::Control(_)) {
             self.await_events(index);
         } else if is_overdue || matches!(message, NodeMessage::Events(EventsMessage::Announce)) {

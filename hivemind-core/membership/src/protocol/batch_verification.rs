@@ -54,9 +54,11 @@ pub(crate) fn verify_signature(
     cluster_state: &ClusterState,
     keys: &dyn Keys,
 ) -> Result<(), BatchError> {
-    let voter = cluster_state
-        .member(checkpoint.voter)
-        .filter(|_| cluster_state.is_voter(checkpoint.voter));
+    // Any member has a key, but only voters decide on events.
+    if !cluster_state.is_voter(checkpoint.voter) {
+        return Err(BatchError::UnknownSigner);
+    }
+    let voter = cluster_state.member(checkpoint.voter);
     let key = voter.ok_or(BatchError::UnknownSigner)?.key;
     match keys.verify(&key, &checkpoint.signed_digest(), &checkpoint.signature) {
         true => Ok(()),

@@ -1,4 +1,4 @@
-//! How the control plane answers a proposal, as open enums.
+//! The outcome of a proposal to the control plane, as open enums.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub enum ControlOutcome {
     },
     /// The operation was not applied and never will be.
     Refused(ControlRefusal),
-    /// The operation may be applied or not: the leader changed, or there was no answer in time.
+    /// The operation may be applied or not: the leader changed, or there was no response in time.
     OutcomeUnknown,
 }
 

@@ -66,14 +66,14 @@ pub enum RunsMessage {
         /// The number of bytes to skip.
         offset: u64,
     },
-    /// The answer to a request.
+    /// The response to a request.
     Response {
         /// The member that has asked. A voter passes output on to it.
         #[doc(alias = "requester")]
         asker: NodeId,
         /// The number of its request.
         number: u64,
-        /// The answer of the voter or of the target.
+        /// The response of the voter or of the target.
         response: RunResponse,
     },
 }
@@ -109,7 +109,7 @@ pub enum AdmissionMessage {
         /// The last position that it has stored.
         position: Position,
     },
-    /// The answer to [`AdmissionMessage::Resume`].
+    /// The response to [`AdmissionMessage::Resume`].
     ResumeResponse {
         /// The membership to which the response refers. The node may have joined again since it
         /// sent the request.
@@ -195,10 +195,10 @@ pub enum MembershipMessage {
     },
     /// A direct probe, independent of SWIM.
     Ping {
-        /// An arbitrary number that the answer repeats.
+        /// An arbitrary number that the response repeats.
         token: u64,
     },
-    /// The answer to [`MembershipMessage::Ping`].
+    /// The response to [`MembershipMessage::Ping`].
     Pong {
         /// The number of the ping.
         token: u64,
@@ -211,7 +211,7 @@ pub enum MembershipMessage {
     PeerSample {
         /// At most eight members.
         members: Vec<PeerHint>,
-        /// Whether the receiver answers with a sample of its own.
+        /// Whether the receiver responds with a sample of its own.
         reply_wanted: bool,
     },
     /// Tells a voter that a neighborhood is alive. Delegates of the neighborhood send it. The frame
@@ -241,7 +241,7 @@ pub enum ProblemsMessage {
     Report(Vec<Problem>),
     /// Asks a voter for the problems of all members.
     Request,
-    /// The answer to [`ProblemsMessage::Request`].
+    /// The response to [`ProblemsMessage::Request`].
     Response(Vec<MemberProblem>),
     /// A voter passes a [`ProblemsMessage::Report`] on to the other voters, because the member may
     /// not reach all of them.
@@ -291,25 +291,25 @@ pub enum EventsMessage {
         /// The position of the requesting node.
         after: Position,
     },
-    /// The answer to a pull. Empty if the sender has no newer events.
+    /// The response to a pull. Empty if the sender has no newer events.
     PullResponse(EventBatch),
-    /// The answer to a pull of events that the sender has already dropped.
+    /// The response to a pull of events that the sender has already dropped.
     Compacted {
         /// The first index that the sender still has.
         floor: Index,
     },
-    /// The answer to a pull that the sender cannot serve now. Another peer may have the events.
+    /// The response to a pull that the sender cannot serve now. Another peer may have the events.
     TryAnotherPeer,
     /// Requests a snapshot of the cluster state.
     ResyncRequest,
-    /// The answer to [`EventsMessage::ResyncRequest`].
+    /// The response to [`EventsMessage::ResyncRequest`].
     Snapshot(Box<ClusterSnapshot>),
 }
 
 /// Distribution of the hosts' configs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ConfigsMessage {
-    /// A config for a subscriber, or for a neighbor that keeps a copy. The answer is
+    /// A config for a subscriber, or for a neighbor that keeps a replica. The response is
     /// [`ConfigsMessage::Stored`].
     Offer {
         /// The config and the member for which it is in force.
@@ -318,7 +318,7 @@ pub enum ConfigsMessage {
         /// it.
         root: NodeId,
     },
-    /// The sender has this version and expects that the receiver has it too. The receiver answers
+    /// The sender has this version and expects that the receiver has it too. The receiver responds
     /// with [`ConfigsMessage::Stored`] if so, otherwise with [`ConfigsMessage::Fetch`].
     Advertise {
         /// The member whose config it is.
@@ -335,9 +335,9 @@ pub enum ConfigsMessage {
         /// The stored version, or `None`.
         version: Option<ConfigVersion>,
     },
-    /// Compares the stores of two subscribers. The answer is [`ConfigsMessage::InSync`],
+    /// Compares the stores of two subscribers. The response is [`ConfigsMessage::InSync`],
     /// [`ConfigsMessage::LeafHashes`], [`ConfigsMessage::Versions`] or [`ConfigsMessage::Busy`]. A
-    /// receiver that is behind answers with its own hashes.
+    /// receiver that is behind responds with its own hashes.
     Compare {
         /// The last event that the sender has applied. The comparison ignores members that joined
         /// later.
@@ -376,7 +376,7 @@ pub enum ConfigsMessage {
         /// The members whose configs are requested.
         nodes: Vec<NodeId>,
     },
-    /// The answer to [`ConfigsMessage::Fetch`]. Requested members in neither list did not fit.
+    /// The response to [`ConfigsMessage::Fetch`]. Requested members in neither list did not fit.
     Batch {
         /// As many configs as fit in one message.
         configs: Vec<HeldConfig>,
@@ -384,6 +384,6 @@ pub enum ConfigsMessage {
         missing: Vec<NodeId>,
     },
     /// A resuming host asks for the highest version of its config that the receiver has. The
-    /// answer is [`ConfigsMessage::Stored`].
+    /// response is [`ConfigsMessage::Stored`].
     SeqRequest,
 }

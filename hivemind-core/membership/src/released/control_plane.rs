@@ -1,4 +1,4 @@
-//! The methods with which a program drives the control plane without a machine.
+//! The methods with which an application drives the control plane without a machine.
 
 use hivemind_raft::map_message;
 use hivemind_types::cluster_state::ClusterState;
@@ -45,12 +45,12 @@ pub enum ControlOutput {
         /// The outcome of the proposal.
         outcome: Outcome,
     },
-    /// The answer to [`ControlPlane::read_index`].
+    /// The response to [`ControlPlane::read_index`].
     ReadIndex {
         /// The id of the read.
         id: ProposalId,
         /// A view that has applied this event is up to date for the read. `None`: there was no
-        /// answer in time.
+        /// response in time.
         index: Option<Index>,
     },
     /// This node is the leader, has a quorum, and incremented the leader heartbeat.
@@ -62,7 +62,7 @@ pub enum ControlOutput {
         /// The current term.
         term: u64,
     },
-    /// Probe this member directly and report a failure if it does not answer. The leader has too
+    /// Probe this member directly and report a failure if it does not respond. The leader has too
     /// few reports to decide.
     Probe {
         /// The member to probe.

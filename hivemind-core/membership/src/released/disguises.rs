@@ -6,7 +6,7 @@
 //! | `Site` | a SWIM packet of a neighborhood that cannot exist. Older nodes ignore it |
 //! | `Peer` | a query with the number 0, which no real query has. It begins with [`PEER_MARKER`], or is a report of free space |
 //! | `Request` | such a query that begins with [`CHANNEL_MARKER`] |
-//! | `Response` | an answer with that number and that marker |
+//! | `Response` | a `GroupMessage::Answer` with that number and that marker |
 
 use bytes::Bytes;
 use hivemind_types::error::WireError;

@@ -1,4 +1,4 @@
-//! Frames and messages as released programs see them. Disguised messages stay disguised here.
+//! Frames and messages as released applications see them. Disguised messages stay disguised here.
 
 use bytes::Bytes;
 use hivemind_types::error::WireError;

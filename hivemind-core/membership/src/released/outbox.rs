@@ -1,4 +1,4 @@
-//! Where a program finds the messages of a subsystem that it drives without a machine.
+//! Where an application finds the messages of a subsystem that it drives without a machine.
 
 use std::collections::VecDeque;
 
@@ -33,7 +33,7 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Drops a message that is newer than [`Message`]. Such a program could not pass it to a
+    /// Drops a message that is newer than [`Message`]. Such an application could not pass it to a
     /// receiver either.
     pub(crate) fn push(
         &mut self,

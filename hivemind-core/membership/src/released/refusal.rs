@@ -1,4 +1,4 @@
-//! Converts refusals and outcomes. A program sees a refusal that [`Refusal`] lacks as
+//! Converts refusals and outcomes. An application sees a refusal that [`Refusal`] lacks as
 //! [`Refusal::Invalid`], with its text.
 //!
 //! The refusal of a site also has that shape between nodes, because version 0.1.2 sends it so.

@@ -2,8 +2,8 @@
 //! contact with only one of them.
 //!
 //! A member is *heard*, then *silent*, and then *cut off* by a mark of the leader. The leader
-//! counts silence only while it has led without a pause, because it may have been cut off itself
-//! before. A wrong mark costs traffic, but no membership, and ends when the member returns.
+//! counts silence only while it has led without a pause, because it may have been partitioned
+//! itself before. A wrong mark costs traffic, but no membership, and ends when the member returns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -35,11 +35,12 @@ pub(super) struct Contacts {
     unshared_members: BTreeSet<NodeId>,
     unshared_homed: BTreeSet<NodeId>,
     has_new_home: bool,
-    /// Voters of regions aboard that are cut off, and do not answer a neighbor either. Only with
-    /// the mark "failed" do their votes move.
+    /// Voters of regions aboard that are cut off, and do not respond to a neighbor either. Only
+    /// with the mark "failed" do their votes move.
     failed_aboard: BTreeSet<NodeId>,
     next_review: Time,
-    /// Since when this node has led without a pause. Before that, it may have been cut off itself.
+    /// Since when this node has led without a pause. Before that, it may have been partitioned
+    /// itself.
     leads_since: Option<Time>,
     pub(super) event_notices: EventNotices,
 }

@@ -50,7 +50,7 @@ pub(super) struct EventNotices {
 }
 
 impl EventNotices {
-    /// The answer to the keepalive shows the host which events this voter has now.
+    /// The response to the keepalive shows the host which events this voter has now.
     pub(super) fn handle_keepalive(&mut self, host: NodeId, state: &ClusterState) {
         self.listeners.entry(host).or_insert_with(|| Listener {
             announced: state.position().index,

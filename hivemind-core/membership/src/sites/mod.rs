@@ -6,7 +6,7 @@
 //! | `uplink` | hosts of ships | keeps one connection ashore |
 //! | `contacts` | voters | finds the members that are cut off |
 //! | `event_notices` | voters | tells ships of the events that they need |
-//! | `revivals` | hosts with a site | finds the failed members that return while the site is cut off |
+//! | `revivals` | hosts with a site | finds the failed members that return while the site is partitioned |
 //! | `watch`, `poll` | subscribers | measures the way to other sites, and finds failed members without a leader |
 //!
 //! Silence between sites does not show which side has failed. So this subsystem only marks or hides
@@ -248,7 +248,7 @@ impl Sites {
         self.contacts.max_silence(node, settings, now)
     }
 
-    /// The members of this node's site that answer, although they are marked as failed.
+    /// The members of this node's site that respond, although they are marked as failed.
     pub fn revived(&self) -> OrdSet<NodeId> {
         self.revivals.members()
     }
@@ -263,7 +263,7 @@ impl Sites {
         self.uplink.returning_voter()
     }
 
-    /// Whether this node is on a ship, and has tried a voter in vain since the last answer.
+    /// Whether this node is on a ship, and has tried a voter in vain since the last response.
     pub fn is_uplink_down(&self) -> bool {
         self.uplink.failed_voters() > 0
     }
@@ -296,8 +296,8 @@ impl Sites {
     }
 }
 
-/// The members of this node's site whose announced restart should have ended. While the site is cut
-/// off, no event says whether it has.
+/// The members of this node's site whose announced restart should have ended. While the site is
+/// partitioned, no event says whether it has.
 pub fn overdue_restarts(state: &ClusterState, ctx: &Context<'_>) -> OrdSet<NodeId> {
     if !state.is_full() {
         return OrdSet::new();

@@ -1,8 +1,8 @@
 //! Asks a few members of one part of the cluster, the *contacts*, again and again.
 //!
-//! A part is *unknown* until its first answer, and then *answered*. It is *silent* if no contact
-//! has answered for some time. One answer ends the silence. Time in which this node is late, or its
-//! link is busy, does not count. So a slow node does not hide healthy members.
+//! A part is *unknown* until its first response, and then *answered*. It is *silent* if no contact
+//! has responded for some time. One response ends the silence. Time in which this node is late, or
+//! its link is busy, does not count. So a slow node does not hide healthy members.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -16,9 +16,9 @@ use crate::protocol::frame::Channel;
 use crate::protocol::message::{FailureReport, MembershipMessage};
 use crate::protocol::node_message::{NodeMessage, SiteMessage};
 
-/// The time between two requests, unless an answer is missing or a member is suspected.
+/// The time between two requests, unless a response is missing or a member is suspected.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// If a contact has not answered after this time and a round trip, a further one is chosen.
+/// If a contact has not responded after this time and a round trip, a further one is chosen.
 const OVERDUE_AFTER: Duration = Duration::from_millis(400);
 /// The contact is given up after this time, which allows for a handshake.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(3);
@@ -30,7 +30,7 @@ const SAMPLES: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PollKind {
-    /// Whether any member answers, and how fast.
+    /// Whether any member responds, and how fast.
     Reachability,
     /// Which members of a neighborhood have failed. Two contacts must agree, because one may have a
     /// fault of its own.
@@ -48,7 +48,7 @@ pub(super) struct Poll {
     pub(super) kind: PollKind,
     contacts: BTreeMap<NodeId, Contact>,
     next_at: Time,
-    /// Since when no contact has answered.
+    /// Since when no contact has responded.
     unanswered_since: Option<Time>,
     first_answer_at: Option<Time>,
     samples: VecDeque<Duration>,
@@ -84,7 +84,7 @@ impl Poll {
         self.first_answer_at.is_some() && !self.is_silent
     }
 
-    /// The number of contacts that have not answered. Each may occupy a dial of the transport.
+    /// The number of contacts that have not responded. Each may occupy a dial of the transport.
     pub(super) fn waiting_contacts(&self) -> usize {
         self.contacts
             .values()
@@ -138,7 +138,7 @@ impl Poll {
             if self.kind == PollKind::Verdicts {
                 SiteMessage::VerdictRequest.send(node, ctx);
             }
-            // A member that restarts or resyncs answers only pings.
+            // A member that restarts or resyncs responds only to pings.
             if self.kind == PollKind::Reachability || contact.unanswered_since.is_some() {
                 let token = now.since_origin().as_micros() as u64;
                 ctx.transmit(
@@ -177,10 +177,10 @@ impl Poll {
         }
     }
 
-    /// The time without any answer after which the whole part is out of reach.
+    /// The time without any response after which the whole part is out of reach.
     fn silence_timeout(&self, ctx: &Context<'_>) -> Duration {
-        // A neighborhood seldom fails as a whole, so more of its members are tried. A first answer
-        // needs a handshake.
+        // A neighborhood seldom fails as a whole, so more of its members are tried. A first
+        // response needs a handshake.
         let extra = match self.kind {
             PollKind::Verdicts => GIVE_UP_AFTER * 2,
             PollKind::Reachability => self
@@ -190,7 +190,7 @@ impl Poll {
         Timing::of(ctx.settings).down_after + extra
     }
 
-    /// Adds contacts while too few answer, and drops the others when enough do. Returns false if
+    /// Adds contacts while too few respond, and drops the others when enough do. Returns false if
     /// one was not added for lack of capacity.
     fn renew_contacts(
         &mut self,
@@ -251,10 +251,10 @@ impl Poll {
         self.failed.remove(&node);
     }
 
-    /// A member of this part has answered a ping, perhaps one of another subsystem.
+    /// A member of this part has responded to a ping, perhaps one of another subsystem.
     pub(super) fn handle_pong(&mut self, node: NodeId, token: u64, now: Time) {
         self.on_answer(node, now);
-        // A contact that owes verdicts has not answered yet.
+        // A contact that owes verdicts has not responded yet.
         if self.kind != PollKind::Reachability {
             return;
         }

@@ -1,8 +1,8 @@
 //! Finds the members of this node's site that are marked as failed, but run again. While the site
-//! is cut off, they cannot lift their marks.
+//! is partitioned, they cannot lift their marks.
 //!
-//! Such a member is *revived* while it answers pings. That changes only the view of this node. An
-//! evicted host is not a member, so it is never revived. The pings begin when the leader falls
+//! Such a member is *revived* while it responds to pings. That changes only the view of this node.
+//! An evicted host is not a member, so it is never revived. The pings begin when the leader falls
 //! silent. For a revived member they go on until its mark is lifted, so the return of the link
 //! leaves no gap.
 
@@ -28,7 +28,7 @@ const MAX_SILENT: usize = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Revivals {
-    /// When each revived member last answered.
+    /// When each revived member last responded.
     answered_at: BTreeMap<NodeId, Time>,
     misses_leader: bool,
     next_at: Time,

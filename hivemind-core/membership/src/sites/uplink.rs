@@ -1,12 +1,12 @@
 //! The one connection that a host of a ship keeps ashore, to its *home voter*.
 //!
 //! A keepalive renews the mapping of the NAT, and shows the voters that the host is alive. If the
-//! voter does not answer, the next one is tried.
+//! voter does not respond, the next one is tried.
 //!
 //! | state | ends when |
 //! |---|---|
-//! | trying a voter | a voter answers, or [`ATTEMPTS`] keepalives get no answer |
-//! | connected | as many get no answer or show no leader, the voter loses its vote, or the connection closes |
+//! | trying a voter | a voter responds, or [`ATTEMPTS`] keepalives get no response |
+//! | connected | as many get no response or show no leader, the voter loses its vote, or the connection closes |
 //!
 //! The voters are tried in a circle, so the host finds any that it can reach. They share what they
 //! hear, so the choice decides no mark.
@@ -23,7 +23,7 @@ use crate::protocol::frame::Channel;
 use crate::protocol::node_message::NodeMessage;
 use crate::protocol::node_message::ship::ShipMessage;
 
-/// A keepalive without an answer is repeated after this time and a round trip.
+/// A keepalive without a response is retried after this time and a round trip.
 const RETRY: Duration = Duration::from_millis(1_500);
 /// The number of keepalives after which the next voter is tried.
 const ATTEMPTS: usize = 3;
@@ -34,14 +34,14 @@ const REPORT_INTERVAL: Duration = Duration::from_mins(30);
 pub(super) struct Uplink {
     /// The voter that gets the keepalives.
     target: Option<NodeId>,
-    /// Whether that voter has answered.
+    /// Whether that voter has responded.
     is_connected: bool,
-    /// Whether its last answer said that it lacks a leader.
+    /// Whether its last response said that it lacks a leader.
     is_target_degraded: bool,
-    /// The number of keepalives since the last answer.
+    /// The number of keepalives since the last response.
     unanswered: usize,
-    /// The number of keepalives in a row whose answer showed no leader. That voter may be cut off
-    /// from the others.
+    /// The number of keepalives in a row whose response showed no leader. That voter may be
+    /// partitioned from the others.
     leaderless: usize,
     /// Whether a voter was heard in this outage, and was tried at once.
     has_jumped: bool,
@@ -58,12 +58,12 @@ impl Uplink {
         if self.is_connected { self.target } else { None }
     }
 
-    /// The voter that was heard after an outage, until it answers a keepalive or its turn ends.
+    /// The voter that was heard after an outage, until it responds to a keepalive or its turn ends.
     pub(super) fn returning_voter(&self) -> Option<NodeId> {
         if self.is_returning { self.target } else { None }
     }
 
-    /// The number of voters that were tried in vain since the last answer.
+    /// The number of voters that were tried in vain since the last response.
     pub(super) fn failed_voters(&self) -> usize {
         self.unanswered.saturating_sub(1) / ATTEMPTS
     }
@@ -141,7 +141,7 @@ impl Uplink {
         voters.get(next).or(voters.first()).copied()
     }
 
-    /// After an outage, the first voter that answers gets the next keepalive, because any other
+    /// After an outage, the first voter that responds gets the next keepalive, because any other
     /// would cost a handshake. That happens only once, since this voter may not hear the ship.
     pub(super) fn handle_frame(&mut self, voter: NodeId) {
         if self.failed_voters() > 0 && !self.has_jumped {

@@ -1,4 +1,4 @@
-//! Finds the members that a subscriber must hide from its answers, although they are still members.
+//! Finds the members that a subscriber must take out of rotation, although they are still members.
 //!
 //! The subscriber pings each other site. While no leader removes failed members, it also asks each
 //! neighborhood for its verdicts. A subscriber on a ship sends nothing ashore for this, unless its
@@ -21,7 +21,7 @@ use super::poll::{Poll, PollKind};
 use crate::context::Context;
 use crate::protocol::message::FailureReport;
 
-/// No contact is added while this many in polls of one kind have not answered. Each takes one
+/// No contact is added while this many in polls of one kind have not responded. Each takes one
 /// of the limited dials of the transport.
 const MAX_WAITING: usize = 14;
 
@@ -32,7 +32,7 @@ pub(super) struct Situation {
     pub(super) misses_leader: bool,
     /// None has arrived for so long that this is certainly a fault.
     pub(super) is_degraded: bool,
-    /// This node is on a ship, and a voter has not answered.
+    /// This node is on a ship, and a voter has not responded.
     pub(super) is_uplink_down: bool,
     pub(super) watches_other_sites: bool,
 }
@@ -323,7 +323,7 @@ impl Watch {
         sites().count() < 2 || sites().all(|(_, poll)| poll.round_trip.is_some() || poll.is_silent)
     }
 
-    /// The other sites that have answered, the nearest first.
+    /// The other sites that have responded, the nearest first.
     pub(super) fn nearest_sites(&self) -> Arc<[Option<SiteName>]> {
         let measured = self.polls.iter().filter_map(|(part, poll)| match part {
             Part::Site(site) => Some((poll.round_trip?, site.clone())),

@@ -1,26 +1,26 @@
 //! The direct probe of one member: pings that this node sends itself, outside SWIM.
 //!
 //! A ping counts as unanswered only if it left this node. Pings do not count while a connection is
-//! being made, or while a busy member refuses connections. An attempt to connect without an answer
+//! being made, or while a busy member refuses connections. An attempt to connect without a response
 //! counts as half of the pings that make a probe fail. So a dead host is found without a
 //! connection, and a single slow handshake is not a failure. While this node is late, nothing
-//! counts, because the answers may wait to be read.
+//! counts, because the responses may wait to be read.
 
 use std::time::Duration;
 
 use hivemind_types::settings::MembershipSettings;
 
-/// If a member answers, but SWIM still considers it down after this many announcements, SWIM's
+/// If a member responds, but SWIM still considers it down after this many announcements, SWIM's
 /// entry is replaced.
 const MAX_ANNOUNCEMENTS: u32 = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ProbeState {
-    /// It has not answered yet.
+    /// It has not responded yet.
     Pending,
-    /// It answers, but SWIM still considers it down.
+    /// It responds, but SWIM still considers it down.
     Answering,
-    /// It did not answer enough pings. This node reports it as failed.
+    /// It did not respond to enough pings. This node reports it as failed.
     Failed,
 }
 
@@ -41,13 +41,13 @@ pub(super) enum ProbeAction {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DirectProbe {
     state: ProbeState,
-    /// The number of pings without an answer since the last response of the member.
+    /// The number of pings without a response since the last response of the member.
     unanswered: u32,
     /// The number of intervals between pings since that response.
     silent_intervals: u32,
     /// Whether `unanswered` includes the last ping.
     last_ping_counts: bool,
-    /// The number of announcements since the member began to answer.
+    /// The number of announcements since the member began to respond.
     announcements: u32,
     /// The round of the timer that counts.
     timer_round: u64,
@@ -70,7 +70,8 @@ impl DirectProbe {
         self.state
     }
 
-    /// Whether the voters should know of this member: it failed, or did not answer the last pings.
+    /// Whether the voters should know of this member: it failed, or did not respond to the last
+    /// pings.
     pub(super) fn should_report(&self, settings: &MembershipSettings) -> bool {
         self.state == ProbeState::Failed || self.unanswered > settings.confirm_pings / 3
     }
@@ -80,7 +81,7 @@ impl DirectProbe {
         self.timer_round
     }
 
-    /// The member answered a ping, but SWIM still considers it down.
+    /// The member responded to a ping, but SWIM still considers it down.
     pub(super) fn response_received(&mut self) {
         self.unanswered = 0;
         self.silent_intervals = 0;
@@ -98,7 +99,7 @@ impl DirectProbe {
         }
     }
 
-    /// An attempt to connect to the member got no answer.
+    /// An attempt to connect to the member got no response.
     pub(super) fn dial_timed_out(&mut self, settings: &MembershipSettings) {
         self.unanswered = self
             .unanswered
@@ -110,7 +111,7 @@ impl DirectProbe {
     }
 
     /// Returns the next action, and the time until the one after it. With `is_excused`, a missing
-    /// answer proves nothing.
+    /// response proves nothing.
     pub(super) fn next_action(
         &mut self,
         is_excused: bool,

@@ -47,7 +47,7 @@ pub(super) enum SwimChange {
     Up(NodeId),
     /// Some member suspects this one, or declared it down.
     Down(NodeId),
-    /// This member did not answer a ping of this node in time. It may still answer others.
+    /// This member did not respond to a ping of this node in time. It may still respond to others.
     PingUnanswered(NodeId),
     /// It is the turn of this member, but its link is too slow for the period of SWIM. It needs a
     /// direct probe.
@@ -126,7 +126,7 @@ impl SwimInstance {
         self.number
     }
 
-    /// Turns this into an instance that only answers probes.
+    /// Turns this into an instance that only responds to probes.
     pub(super) fn retire(self) -> RetiredInstance {
         RetiredInstance::new(self.number, self.codec, *self.foca.identity(), self.peers)
     }
@@ -217,7 +217,7 @@ impl SwimInstance {
         }
     }
 
-    /// Makes foca forget the identity of a peer and learn it again. The peer answers, so the
+    /// Makes foca forget the identity of a peer and learn it again. The peer responds, so the
     /// identity was wrong.
     pub(super) fn reset_peer(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if self.peers.contains(&node) {
@@ -267,7 +267,7 @@ impl SwimInstance {
         });
     }
 
-    /// Sends an announcement to a member that foca considers down. When the member answers, foca
+    /// Sends an announcement to a member that foca considers down. When the member responds, foca
     /// tells it that it is down, and the member takes a new identity.
     pub(super) fn announce_to(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         let to = self.identity_of(node);
@@ -305,7 +305,7 @@ impl SwimInstance {
         self.partners.record_frame(node, now);
     }
 
-    /// Tells the neighborhood of silent partners, as foca does after a probe without an answer.
+    /// Tells the neighborhood of silent partners, as foca does after a probe without a response.
     fn check_partners(&mut self, ctx: &mut Context<'_>) {
         let check = self.partners.check(&self.peers, ctx);
         self.timers.partners = Some(self.timers.set(self.number, check.wait, ctx));
@@ -355,12 +355,10 @@ impl SwimInstance {
                     result => result,
                 }
             });
-            // foca asks other members to ping this one only if it has not answered.
-            self.changes.extend(
-                pinged
-                    .filter(|_| asks_others)
-                    .map(SwimChange::PingUnanswered),
-            );
+            // foca asks other members to ping this one only if it has not responded.
+            if asks_others && let Some(node) = pinged {
+                self.changes.push(SwimChange::PingUnanswered(node));
+            }
         }
     }
 
@@ -395,7 +393,7 @@ impl SwimInstance {
         let is_readdressed = own.win_addr_conflict(&packet.header.dst);
         if is_readdressed {
             // The sender knows an earlier identity of this node, which really is down. Anything
-            // else in the packet is for this node, and the answer carries the current identity.
+            // else in the packet is for this node, and the response carries the current identity.
             if packet.header.message == Message::TurnUndead {
                 return Ok(());
             }

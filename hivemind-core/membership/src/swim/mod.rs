@@ -6,10 +6,10 @@
 //! foca never sees anything that contradicts it (`instance`). In a site, `partners` limit the
 //! time until the first suspicion.
 //!
-//! When the neighborhood changes, a new SWIM instance starts. The old one only answers probes, for
-//! the [`overlap_period`](hivemind_types::settings::MembershipSettings::overlap_period)
+//! When the neighborhood changes, a new SWIM instance starts. The old one only responds to probes,
+//! for the [`overlap_period`](hivemind_types::settings::MembershipSettings::overlap_period)
 //! (`retired_instance`), because members apply the change at different times. A member that is late
-//! seems down to the new instance. It still answers direct pings, so a crash during a split is
+//! seems down to the new instance. It still responds to direct pings, so a crash during a split is
 //! found and reported without delay.
 //!
 //! A node also keeps connections to a few members of other neighborhoods (`peer_sampling`), and
@@ -51,7 +51,7 @@ use crate::protocol::frame::Channel;
 use crate::protocol::message::{self, FailureReport};
 use crate::protocol::node_message::NodeMessage;
 
-/// The maximum number of former neighborhoods in which this node still answers probes.
+/// The maximum number of former neighborhoods in which this node still responds to probes.
 const MAX_RETIRED_INSTANCES: usize = 4;
 /// The maximum number of members of other neighborhoods that a voter probes at a time. The leader
 /// limits the rate of removals anyway.
@@ -73,7 +73,8 @@ pub enum Output {
         /// Whether this node reaches it now.
         reachable: bool,
     },
-    /// A member of the neighborhood did not answer a ping. It may still answer other members.
+    /// A member of the neighborhood did not respond to a ping. It may still respond to other
+    /// members.
     PingUnanswered(NodeId),
     /// This node is a voter, and this is its own failure report.
     FailureReport(FailureReport),
@@ -122,8 +123,8 @@ impl Membership {
 
     /// Starts SWIM among `peers`, the other members of `neighborhood`. The event `created` created
     /// it. If this node is already in that neighborhood, only the list of peers changes. The node
-    /// answers probes in the former neighborhood for a while, and continues its direct probes of
-    /// members that stay neighbors.
+    /// responds to probes in the former neighborhood for a while, and continues its direct probes
+    /// of members that stay neighbors.
     pub fn enter_neighborhood(
         &mut self,
         neighborhood: NeighborhoodId,
@@ -296,7 +297,7 @@ impl Membership {
         }
     }
 
-    /// Pings a voter until it answers, and any other node once: a firewall may admit only the
+    /// Pings a voter until it responds, and any other node once: a firewall may admit only the
     /// connections to voters.
     fn send_nat_keepalive(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if self.voters.contains(&node) {
@@ -331,7 +332,7 @@ impl Membership {
             } => {
                 self.handle_packet(sender, (neighborhood, created), &packet, ctx)?;
             }
-            // Answer even if foca considers the sender down, because that refutes a false alarm.
+            // Respond even if foca considers the sender down, because that refutes a false alarm.
             message::MembershipMessage::Ping { token } => {
                 ctx.transmit(
                     sender,
@@ -569,11 +570,15 @@ impl Membership {
         if let Some(instance) = &mut self.instance {
             instance.record_frame(node, ctx.now.time);
         }
-        let Some(probe) = self.probes.get_mut(&node).filter(|_| is_ping_response) else {
+        if !is_ping_response {
+            return;
+        }
+        let Some(probe) = self.probes.get_mut(&node) else {
             return;
         };
         self.neighborhood_monitor
             .member_responded(node, ctx.now.time);
+        // The probe continues only while SWIM still considers the member down.
         if self
             .instance
             .as_ref()
@@ -609,9 +614,13 @@ impl Membership {
         }
     }
 
-    /// An attempt to connect to `node` got no answer.
+    /// An attempt to connect to `node` got no response.
     pub fn handle_dial_timeout(&mut self, node: NodeId, ctx: &mut Context<'_>) {
-        if let Some(probe) = self.probes.get_mut(&node).filter(|_| !ctx.is_late()) {
+        // While this node is late, the timeout may be its own fault.
+        if ctx.is_late() {
+            return;
+        }
+        if let Some(probe) = self.probes.get_mut(&node) {
             probe.dial_timed_out(&ctx.settings.membership);
             self.update_failure_report(ctx);
         }
@@ -640,7 +649,7 @@ impl Membership {
         }
     }
 
-    /// The members that do not answer the probes of this node.
+    /// The members that do not respond to the probes of this node.
     #[doc(hidden)]
     pub fn verdicts(&self, ctx: &Context<'_>) -> FailureReport {
         failure_reporter::current_report(
@@ -710,7 +719,7 @@ impl Membership {
                 SwimChange::Down(node) | SwimChange::TooSlow(node) => self.probe_suspect(node, ctx),
                 // Only the node itself can refute a suspicion, or take a new identity.
                 SwimChange::Up(node) => self.end_probe(node, ctx),
-                // While this node is late, the answer may wait to be read.
+                // While this node is late, the response may wait to be read.
                 SwimChange::PingUnanswered(_) if ctx.is_late() => {}
                 SwimChange::PingUnanswered(node) => {
                     self.outputs.push_back(Output::PingUnanswered(node))
@@ -731,7 +740,7 @@ impl Membership {
         }
     }
 
-    /// Sends the next ping, and acts on the answers so far.
+    /// Sends the next ping, and acts on the responses so far.
     fn handle_probe_timer(&mut self, suspect: NodeId, round: u64, ctx: &mut Context<'_>) {
         let Some(probe) = self
             .probes
@@ -802,7 +811,7 @@ impl Membership {
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
     ) {
-        // If a member behind NAT gets no answer, its own connection is the most probable cause.
+        // If a member behind NAT gets no response, its own connection is the most probable cause.
         let is_reporter =
             !self.behind_nat.contains(&ctx.node) && !cluster_state.is_aboard(ctx.node);
         let probes = self

@@ -4,7 +4,7 @@
 //! If a neighborhood fails as a whole (a rack, a cut cable), no neighbor is left to report the
 //! others. So two *delegates* of each neighborhood, chosen by rendezvous hashing, send a keepalive
 //! to one voter each. If a voter misses three of them, it pings the members of that neighborhood
-//! itself, a limited number at a time. One answer ends this, because a live member reports its
+//! itself, a limited number at a time. One response ends this, because a live member reports its
 //! neighbors itself. Members behind NAT report nothing, so they do not count here.
 //!
 //! A neighborhood with a site sends keepalives to all voters, and is never probed. If it is silent,
@@ -161,12 +161,12 @@ impl NeighborhoodMonitor {
             .neighborhoods()
             .get(&id)
             .is_some_and(|neighborhood| neighborhood.members.contains(&sender));
-        if let Some(last_contact) = self.last_contact.get_mut(&id).filter(|_| is_member) {
+        if is_member && let Some(last_contact) = self.last_contact.get_mut(&id) {
             *last_contact = now;
         }
     }
 
-    /// A member answered. If it was pinged because its neighborhood was silent, that neighborhood
+    /// A member responded. If it was pinged because its neighborhood was silent, that neighborhood
     /// is not silent any more.
     pub(super) fn member_responded(&mut self, node: NodeId, now: Time) {
         if let Some(id) = self.probed_members.remove(&node) {

@@ -30,7 +30,7 @@ pub(super) struct Partners(BTreeMap<NodeId, Contact>);
 
 /// The result of [`Partners::check`].
 pub(super) struct PartnerCheck {
-    /// The partners that have answered no ping for a period of SWIM.
+    /// The partners that have not responded to any ping for a period of SWIM.
     pub(super) suspects: Vec<NodeId>,
     /// The time until the next check.
     pub(super) wait: Duration,
@@ -68,7 +68,7 @@ impl Partners {
         };
         for (&node, contact) in &mut self.0 {
             let link = ctx.link(node);
-            // A missing answer would prove nothing.
+            // A missing response would prove nothing.
             if ctx.is_late() || link.is_busy(now) || link.round_trip * 2 > period {
                 *contact = Contact::HeardAt(now);
             }

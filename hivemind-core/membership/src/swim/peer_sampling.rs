@@ -4,7 +4,7 @@
 //! A node knows the members of its own neighborhood from the event log. It learns of others by peer
 //! sampling (Jelasity et al., 2007): it asks each remote peer in turn for a *sample*, a few random
 //! members, and sends one itself. Connections are expensive, so a remote peer stays. Only one
-//! answer in 32 replaces it with a candidate, and so do two requests without an answer. A node
+//! response in 32 replaces it with a candidate, and so do two requests without a response. A node
 //! without remote peers asks a voter, because voters know all members.
 //!
 //! A sample is not signed. Ids of nodes that are not members are ignored. If this node has the
@@ -34,7 +34,7 @@ const SAMPLE_SIZE: usize = 4;
 const ADDRESSES_PER_PEER: usize = 4;
 /// The maximum number of members that are kept to replace a remote peer.
 const MAX_CANDIDATES: usize = 5;
-/// One answer in this many replaces the remote peer that sent it with a candidate. The handshake
+/// One response in this many replaces the remote peer that sent it with a candidate. The handshake
 /// costs as much as 15 exchanges of samples.
 const REPLACE_ONE_IN: u64 = 32;
 
@@ -44,13 +44,13 @@ enum SampleRequest {
     /// When the timer is due, the next remote peer is asked.
     #[default]
     Next,
-    /// `node` has not answered yet.
+    /// `node` has not responded yet.
     Awaiting {
         node: NodeId,
         /// Whether this is the second attempt.
         is_retry: bool,
     },
-    /// The last remote peer that was asked has answered.
+    /// The last remote peer that was asked has responded.
     Answered,
 }
 
@@ -61,7 +61,7 @@ pub(super) struct PeerSampling {
     active: Vec<PeerHint>,
     candidates: Vec<PeerHint>,
     request: SampleRequest,
-    /// The member that was asked last, until it answers. Only this one may name others.
+    /// The member that was asked last, until it responds. Only this one may name others.
     expected_reply: Option<NodeId>,
     /// The current round of timers. Timers of earlier rounds do nothing.
     round: u64,
@@ -89,7 +89,7 @@ impl PeerSampling {
             .find(|known| known.node == node)
     }
 
-    /// Removes a node that left, became a neighbor, or does not answer.
+    /// Removes a node that left, became a neighbor, or does not respond.
     pub(super) fn forget(&mut self, node: NodeId) {
         self.active.retain(|known| known.node != node);
         self.candidates.retain(|known| known.node != node);
@@ -194,7 +194,7 @@ impl PeerSampling {
         rng.sample(&all, count).into_iter().cloned().collect()
     }
 
-    /// Asks the next remote peer for a sample, or handles a missing answer.
+    /// Asks the next remote peer for a sample, or handles a missing response.
     pub(super) fn handle_timer(
         &mut self,
         round: u64,

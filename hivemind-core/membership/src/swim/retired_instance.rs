@@ -1,7 +1,7 @@
-//! SWIM in a former neighborhood: it only answers probes, for a while.
+//! SWIM in a former neighborhood: it only responds to probes, for a while.
 //!
 //! Members apply a change of neighborhoods at different times. Late members still probe in the
-//! former neighborhood, and must get answers there. This instance sends no probes, and neither
+//! former neighborhood, and must get responses there. This instance sends no probes, and neither
 //! spreads nor believes gossip.
 
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ use super::identity::SwimIdentity;
 use super::packet::{SwimCodec, SwimPacket};
 use crate::context::DropReason;
 
-/// Answers SWIM probes in one former neighborhood.
+/// Responds to SWIM probes in one former neighborhood.
 pub(super) struct RetiredInstance {
     number: u64,
     codec: SwimCodec,
@@ -54,7 +54,7 @@ impl RetiredInstance {
         self.peers.remove(&node);
     }
 
-    /// The answer to a SWIM packet, if it needs one.
+    /// The response to a SWIM packet, if it needs one.
     ///
     /// # Errors
     /// [`DropReason`] if the packet is invalid, or its sender was not a member of that
@@ -74,7 +74,7 @@ impl RetiredInstance {
                 "a SWIM packet with another sender or recipient",
             ));
         }
-        // SWIM refutes a suspicion by an answer with a higher incarnation.
+        // SWIM refutes a suspicion by a response with a higher incarnation.
         for update in packet
             .updates
             .iter()

@@ -1,4 +1,4 @@
-//! Ashore: answers the comparisons of subscribers on ships, the *followers*, and sends them the
+//! Ashore: responds to the comparisons of subscribers on ships, the *followers*, and sends them the
 //! changes that they use.
 //!
 //! Lists aboard also show what no client there can use. Such changes follow within a small
@@ -78,7 +78,7 @@ impl Configs {
         let Some((member, own)) = state.member(sender).zip(state.member(ctx.node)) else {
             return Ok(());
         };
-        // The sender may lack an event. Without an answer, it fetches that event and chooses
+        // The sender may lack an event. Without a response, it fetches that event and chooses
         // another peer.
         if !member.is_aboard() || !self.subscribers.is_peer(sender) {
             return Ok(());

@@ -29,7 +29,7 @@ use crate::protocol::node_message::ship::{Differences, Follow, ShipMessage};
 
 /// The time between two comparisons. It is below the idle timeout of a connection.
 const INTERVAL: Duration = Duration::from_secs(120);
-/// The time after which a peer that does not answer is replaced.
+/// The time after which a peer that does not respond is replaced.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
 /// A peer sends changes for this time after a comparison.
 pub(crate) const FOLLOW_TIME: Duration =
@@ -51,7 +51,7 @@ pub(crate) struct ShipSync {
     /// When the last comparison was due, and the home voter at that time.
     compared: Option<(Time, Option<NodeId>)>,
     pinged_at: Time,
-    /// The comparisons in a row that got no answer, although the link works.
+    /// The comparisons in a row that got no response, although the link works.
     failed_attempts: u64,
     /// Since when subscribers ashore have seemed reachable, although no voter is.
     voterless_since: Option<Time>,
@@ -71,7 +71,7 @@ impl ShipSync {
     }
 
     /// Keeps the NAT open for a peer that is not the home voter, with a message that gets no
-    /// answer.
+    /// response.
     fn ping_peer(&mut self, ctx: &mut Context<'_>) {
         let Some(peer) = self
             .peer
@@ -321,7 +321,7 @@ impl Configs {
             }
         }
         // The peer lacks these versions, or has newer ones that this ship does not use. It fetches
-        // them, or answers with its own.
+        // them, or responds with its own.
         for member in differing.into_keys() {
             let version = *self
                 .store

@@ -92,7 +92,7 @@ impl Downtimes {
     ) -> BTreeSet<NodeId> {
         let timing = timing(state, settings);
         let limit = timing.time_down(timing.replace_after);
-        // A member that cannot be marked as failed leaves the answers only with its membership, so
+        // A member that cannot be marked as failed leaves the rotation only with its membership, so
         // it cannot wait.
         let is_due = |node: &NodeId| {
             !state.stays_when_down(*node)

@@ -1,9 +1,9 @@
 //! The leader's collection of failure reports, and the rules by which a member counts as failed.
 //!
 //! A member is removed as failed under two conditions:
-//! - Enough neighbors or voters reported recently that it does not answer their direct probes.
+//! - Enough neighbors or voters reported recently that it does not respond to their direct probes.
 //!   Enough are `failure_reporters`, or all of them if fewer are alive.
-//! - It did not answer the leader's own probes either.
+//! - It did not respond to the leader's own probes either.
 //!
 //! If the neighbors are too few, the leader asks all voters to probe the member. An isolated node
 //! reports all other members. So that its reports alone are never enough, a reported member still
@@ -297,7 +297,7 @@ impl FailureReports {
         }
     }
 
-    /// A member answered a ping of the leader, which removes the leader's own report about it.
+    /// A member responded to a ping of the leader, which removes the leader's own report about it.
     /// Other frames do not show that the member receives anything.
     pub(crate) fn record_ping_response(&mut self, node: NodeId, leader: NodeId) {
         self.remove_report(leader, node);
@@ -375,8 +375,8 @@ impl FailureReports {
             .collect()
     }
 
-    /// The members to remove: those that do not answer the leader either, unless the reports look
-    /// like a false alarm.
+    /// The members to remove: those that do not respond to the leader either, unless the reports
+    /// look like a false alarm.
     fn failed_members(
         &self,
         candidates: Vec<FailedMember>,
@@ -471,6 +471,7 @@ impl FailureReports {
     ) -> Option<FailedMember> {
         let view = liveness.view;
         let reports = self.reports.get(&suspect)?;
+        // It has announced that it will be silent.
         if view.state.cluster_state.is_restarting(suspect, view.time) {
             return None;
         }
@@ -496,7 +497,12 @@ impl FailureReports {
             .iter()
             .filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window)
             .count();
-        let site = state.site_of(suspect).filter(|_| state.has_feature(SITES));
+        let site = if state.has_feature(SITES) {
+            state.site_of(suspect)
+        } else {
+            None
+        };
+        // If only other sites report it, the link between the sites may have failed instead.
         if site.is_some() && counted.iter().all(|(node, _)| state.site_of(*node) != site) {
             return None;
         }

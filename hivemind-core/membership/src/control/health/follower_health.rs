@@ -1,8 +1,9 @@
 //! Tracks how well the voters and learners follow the leader.
 //!
-//! SWIM does not notice a voter whose disk hangs: it answers pings, but no Raft messages, because
-//! these answers wait for writes. Nor does it notice a voter that only the leader cannot reach. The
-//! leader therefore tracks when each follower last answered and made progress in the log.
+//! SWIM does not notice a voter whose disk hangs: it responds to pings, but not to Raft messages,
+//! because these responses wait for writes. Nor does it notice a voter that only the leader cannot
+//! reach. The leader therefore tracks when each follower last responded and made progress in the
+//! log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -21,7 +22,7 @@ use crate::protocol::node_message::NodeMessage;
 
 struct FollowerStatus {
     node: NodeId,
-    /// Whether it answered recently, or announced a restart.
+    /// Whether it responded recently, or announced a restart.
     has_answered: bool,
     /// Whether it has all entries that the leader had at the previous update, or announced a
     /// restart.
@@ -55,10 +56,10 @@ pub(crate) struct FollowerHealth {
 impl FollowerHealth {
     /// Checks all voters and learners except the leader. Reports each that stops following.
     pub(crate) fn check(&mut self, group: &ControlGroup, ctx: &mut Context<'_>) {
-        let Some(state) = group
-            .state()
-            .filter(|_| !ctx.settings.has_bug(InjectedBug::SilentVoterStays))
-        else {
+        if ctx.settings.has_bug(InjectedBug::SilentVoterStays) {
+            return;
+        }
+        let Some(state) = group.state() else {
             return;
         };
         let cluster_state = &state.cluster_state;
@@ -153,7 +154,10 @@ impl FollowerHealth {
     /// Informs the other voters about nodes that do not follow the log.
     pub(crate) fn send_lagging(&self, group: &ControlGroup, ctx: &mut Context<'_>) {
         let lagging = self.lagging(ctx.settings.control.voter_degraded_after, ctx.now.time);
-        let Some(state) = group.state().filter(|_| !lagging.is_empty()) else {
+        if lagging.is_empty() {
+            return;
+        }
+        let Some(state) = group.state() else {
             return;
         };
         for voter in state
@@ -225,8 +229,8 @@ impl FollowerHealth {
 /// A problem of the voters. The cluster may still work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VoterProblem {
-    /// A voter or learner does not answer the leader's Raft messages, or does not catch up with the
-    /// log. The leader replaces it if another member is available.
+    /// A voter or learner does not respond to the leader's Raft messages, or does not catch up with
+    /// the log. The leader replaces it if another member is available.
     NotFollowing {
         /// The voter or learner.
         node: NodeId,

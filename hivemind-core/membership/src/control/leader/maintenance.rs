@@ -93,7 +93,7 @@ fn expire_restart(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOper
         .map(|&node| ControlOperation::ExpireRestart { node })
 }
 
-/// Writes the end of a lifetime or overlap to the log. From that event on, it does not depend on
+/// Writes the end of a TTL or overlap to the log. From that event on, it does not depend on
 /// the clock of a node.
 fn expire_credential(group: &ControlGroup, ctx: &Context<'_>) -> Option<ControlOperation> {
     let id = group

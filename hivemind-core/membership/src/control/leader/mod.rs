@@ -141,6 +141,7 @@ impl Leader {
         ctx: &mut Context<'_>,
     ) {
         let id = proposal.id;
+        // This is a retry. The first attempt is still pending, and gets the outcome.
         if self.blocked.contains(id) || self.transfer.has_id(id) {
             return;
         }
@@ -148,12 +149,14 @@ impl Leader {
             return group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
         }
         let proposer = id.node;
+        // Each event goes to all nodes, so one member must not flood the log with its changes.
         if proposal.command.reports_own_change()
             && !group.is_in_group(proposer)
             && !self.event_limit.allow(proposer, ctx.now.time)
         {
             return group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
         }
+        // A transfer never enters the log.
         if let ControlOperation::TransferLeadership { target } = proposal.command {
             return self.transfer.request(id, target, deadline, group, ctx);
         }
@@ -161,9 +164,8 @@ impl Leader {
         if let Some(blocker) =
             ended_membership.filter(|node| self.must_stay(*node, &proposal.command, group, ctx))
         {
-            if let Some(refusal) = self
-                .last_copy_refusal(blocker, group)
-                .filter(|_| is_eviction(&proposal.command))
+            if is_eviction(&proposal.command)
+                && let Some(refusal) = self.last_copy_refusal(blocker, group)
             {
                 group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
             } else if self.is_last_possible_voter(blocker, group, ctx) {
@@ -217,7 +219,7 @@ impl Leader {
         ctx: &Context<'_>,
     ) -> bool {
         // A region without a majority never replaces it. The host may be stolen, or may have set
-        // the last copy aside and need a new id to use it.
+        // the last replica aside and need a new id to use it.
         let ends_lost_voter = (is_eviction(command)
             || matches!(command, ControlOperation::Join(_)))
             && self.irreplaceable.contains(&node);
@@ -232,13 +234,15 @@ impl Leader {
                 ))
     }
 
-    /// Refuses to evict a running voter that its region cannot replace. It may have the last copy.
+    /// Refuses to evict a running voter that its region cannot replace. It may have the last
+    /// replica.
     fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
-        let state = &group
-            .state()
-            .filter(|_| !self.irreplaceable.contains(&node))?
-            .cluster_state;
-        // A daemon holds the copy of a state machine until a host has started with it.
+        // This voter is down and may be stolen, so its eviction must stay possible.
+        if self.irreplaceable.contains(&node) {
+            return None;
+        }
+        let state = &group.state()?.cluster_state;
+        // A daemon holds the replica of a state machine until a host has started with it.
         let holds_copy = |region: &RegionInfo| {
             region.reported.is_empty() && region.leaving.contains(&node) && !state.has_failed(node)
         };
@@ -389,7 +393,7 @@ impl Leader {
             review.failed.iter().map(|member| member.suspect).collect();
         if let Some(state) = group.state() {
             let suspects = self.failure_reports.suspects(state);
-            // Only its own site can report a member, and that may be cut off too. So the mark
+            // Only its own site can report a member, and that may be partitioned too. So the mark
             // counts without reports.
             failed.extend(
                 state
@@ -465,8 +469,8 @@ impl Leader {
                     }) {
                         self.follower_health
                             .record_demotion(change.node, ctx.now.time);
-                        // Its site may be cut off without a mark yet. It then counts as down, and
-                        // not as too slow.
+                        // Its site may be partitioned without a mark yet. It then counts as down,
+                        // and not as too slow.
                         if ctx.settings.control.replace_after <= neighborhood_timeout(ctx.settings)
                         {
                             self.uptimes.restart(change.node);
@@ -545,7 +549,7 @@ impl Leader {
     }
 
     fn steady_members(&self, ctx: &Context<'_>) -> BTreeSet<NodeId> {
-        // A site may have been cut off for some time before it is marked.
+        // A site may have been partitioned for some time before it is marked.
         let limit = ctx.settings.control.replace_after + neighborhood_timeout(ctx.settings);
         self.uptimes
             .steady(limit, self.follower_health.demoted_at(), ctx.now.time)

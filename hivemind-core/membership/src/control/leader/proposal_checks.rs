@@ -102,9 +102,11 @@ fn admission_refusal(
     group: &ControlGroup,
     ctx: &Context<'_>,
 ) -> Option<ControlRefusal> {
-    let state = group
-        .state()
-        .filter(|_| group.is_established() && group.has_applied_all())?;
+    // An outdated state could refuse what the log would accept.
+    if !group.is_established() || !group.has_applied_all() {
+        return None;
+    }
+    let state = group.state()?;
     if let ControlOperation::Join(join) = command {
         state.check_join_allowed(&join.request).err()
     } else if let ControlOperation::Enroll(signed) = command {

@@ -1,6 +1,6 @@
 //! Transfers leadership to another voter at an operator's request.
 //!
-//! The request is not in the Raft log. The leader starts the transfer in raft-rs, and answers when
+//! The request is not in the Raft log. The leader starts the transfer in raft-rs, and responds when
 //! another voter is the leader or the transfer has failed. During a transfer the leader accepts no
 //! proposals.
 
@@ -131,13 +131,12 @@ impl TransferRequest {
         match group.leader() {
             Some(leader) if leader != group.node() => {
                 let position = group.state().map(|state| state.cluster_state.position());
-                Some(
-                    match position.filter(|_| leader == started.target || self.target.is_none()) {
-                        Some(position) => ControlOutcome::Committed { position },
-                        // A different voter than the requested one became the leader.
-                        None => ControlOutcome::OutcomeUnknown,
-                    },
-                )
+                let is_requested = leader == started.target || self.target.is_none();
+                Some(match position {
+                    Some(position) if is_requested => ControlOutcome::Committed { position },
+                    // A different voter than the requested one became the leader.
+                    _ => ControlOutcome::OutcomeUnknown,
+                })
             }
             Some(_) if is_still_leader => {
                 Some(ControlOutcome::Refused(ControlRefusal::TransferFailed {

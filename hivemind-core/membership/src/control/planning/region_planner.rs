@@ -9,7 +9,7 @@
 //! The votes are [spread over the sites](super::vote_spread). All voters must be able to connect to
 //! each other, so a region is either ashore or on one ship.
 //!
-//! A voter of a state machine counts as down while it runs without the program.
+//! A voter of a state machine counts as down while it runs without the application.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,7 @@ use super::vote_spread::{VoteMove, VoteSpread};
 /// The information on which the leader bases its choice.
 pub(crate) struct RegionPlanner<'a> {
     pub(crate) cluster_state: &'a ClusterState,
-    /// Members that did not answer, and would be removed.
+    /// Members that did not respond, and would be removed.
     pub(crate) failed: &'a BTreeSet<NodeId>,
     /// Those of them that have been down for so long that their votes may move.
     pub(crate) overdue: BTreeSet<NodeId>,
@@ -169,7 +169,7 @@ impl RegionPlanner<'_> {
     ) -> Option<BTreeSet<NodeId>> {
         let state = self.cluster_state;
         let is_new = region.reported.is_empty();
-        // A recovered region first starts with its only copy, so that it can be used at once.
+        // A recovered region first starts with its only replica, so that it can be used at once.
         if region.recovered_from.is_some() && !region.has_started {
             return None;
         }
@@ -262,7 +262,13 @@ impl RegionPlanner<'_> {
         };
         let locations: BTreeSet<Option<&str>> = hosts
             .iter()
-            .map(|node| state.site_of(*node).filter(|_| state.is_aboard(*node)))
+            .map(|&node| {
+                if state.is_aboard(node) {
+                    state.site_of(node)
+                } else {
+                    None
+                }
+            })
             .collect();
         let location = locations.into_iter().min_by_key(|location| {
             Reverse(hosts.iter().filter(|node| is_on(**node, *location)).count())
@@ -332,7 +338,7 @@ impl RegionPlanner<'_> {
     }
 }
 
-/// Whether a region still has only the copy from which it was recovered.
+/// Whether a region still has only the replica from which it was recovered.
 fn is_recovering(region: &RegionInfo) -> bool {
     region.recovered_from.is_some() && region.reported.len() == 1
 }

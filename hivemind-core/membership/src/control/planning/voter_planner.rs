@@ -125,9 +125,11 @@ impl VoterPlanner<'_> {
             members.filter(|node| !self.to_demote.contains(node) && !self.is_failing(*node)),
         );
         let demoted_at = |node: &NodeId| {
-            self.demoted_at
-                .get(node)
-                .filter(|_| !self.steady.contains(node))
+            // A member that has been up for long is no longer judged by its demotion.
+            if self.steady.contains(node) {
+                return None;
+            }
+            self.demoted_at.get(node)
         };
         self.candidates()
             .min_by_key(|node| (demoted_at(node), spread.cost_of_new(*node), *node))
@@ -400,8 +402,10 @@ impl VoterPlanner<'_> {
                     .filter(is_free)
                     .max_by_key(|node| spread.cost_of_voter(**node))
             })
+        } else if remaining >= self.max_voters {
+            failing()
         } else {
-            failing().filter(|_| remaining >= self.max_voters)
+            None
         };
         node.filter(|node| self.has_quorum_without(**node, voters))
             .map(|&node| single_change(node, VotingStatus::None))

@@ -7,7 +7,7 @@ use crate::protocol::control_outcome::ControlRefusal;
 
 impl ReplicatedState {
     /// Sets the log clock back to `to`. Stored times that would be in the future move with it, so a
-    /// new join token keeps its remaining lifetime. A token that has expired stays expired.
+    /// new join token keeps its remaining TTL. A token that has expired stays expired.
     pub(super) fn set_clock_back(&mut self, to: Timestamp) -> Decision {
         // All nodes know the deadline of a restart, so it cannot move without an event.
         if let Some(node) = self.cluster_state.first_restarting() {

@@ -106,7 +106,7 @@ pub(super) fn revoke(cluster_state: &ClusterState, id: CredentialId) -> Decision
     })))
 }
 
-/// Replaces the lifetime of a credential.
+/// Replaces the TTL of a credential.
 pub(super) fn renew(
     cluster_state: &ClusterState,
     id: CredentialId,
@@ -138,7 +138,7 @@ pub(super) fn rotate(
         overlap.end = overlap.end.min(lifetime.end);
         *lifetime = Period::new(now, lifetime.length());
     }
-    // Earlier secrets keep their overlaps. An operator who has lost the answer rotates again, and
+    // Earlier secrets keep their overlaps. An operator who has lost the response rotates again, and
     // the clients still have the first secret.
     terms
         .former_secrets
@@ -175,7 +175,7 @@ pub(super) fn rotate(
     replace_terms(cluster_state, known, hash, terms, now)
 }
 
-/// Ends the lifetime or the overlaps that are over.
+/// Ends the TTL or the overlaps that are over.
 pub(super) fn expire(
     cluster_state: &ClusterState,
     id: CredentialId,
@@ -275,7 +275,7 @@ fn require_new_secret(
     Ok(())
 }
 
-/// An expired credential keeps its label, because a new lifetime lets it work again.
+/// An expired credential keeps its label, because a new TTL lets it work again.
 pub(super) fn require_free_label(
     cluster_state: &ClusterState,
     id: CredentialId,

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::{Decision, ReplicatedState, features};
 use crate::protocol::control_outcome::ControlRefusal;
 
-/// The number of granted joins to remember, for nodes that repeat their request.
+/// The number of granted joins to remember, for nodes that retry their request.
 const MAX_JOIN_GRANTS: usize = 4096;
 
 /// The node ids that were assigned to joining nodes.
@@ -120,7 +120,7 @@ fn invalid(reason: String) -> Result<(), ControlRefusal> {
 
 impl ReplicatedState {
     /// Adds a member. The order of the checks is part of the protocol: a revoked key is always
-    /// refused, and a repeated request succeeds even if its name would be refused now.
+    /// refused, and a retried request succeeds even if its name would be refused now.
     pub(super) fn join(&mut self, join: &SignedJoin, keys: &dyn Keys) -> Decision {
         validate_join(join, keys)?;
         let request = &join.request;

@@ -41,8 +41,8 @@ pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Co
 }
 
 /// Whether a failure leaves a member [dormant](ClusterState::is_dormant). Only the voters can
-/// assign a new id, and its site may be cut off when it returns. Ephemeral hosts, and voters that a
-/// recovery has given up, are not expected back.
+/// assign a new id, and its site may be partitioned when it returns. Ephemeral hosts, and voters
+/// that a recovery has given up, are not expected back.
 pub(super) fn keeps_id(node: NodeId, state: &ClusterState, admission: &AdmissionState) -> bool {
     let Some(member) = state.member(node) else {
         return false;
@@ -213,8 +213,9 @@ impl ReplicatedState {
         }
         // The event `Restarting` of a member that did not follow is older than the log.
         let did_not_follow = is_overdue && self.cluster_state.recovery().is_some();
-        failed_at
-            .or(before_recovery.filter(|_| did_not_follow))
-            .unwrap_or(self.log_time)
+        if did_not_follow {
+            return failed_at.or(before_recovery).unwrap_or(self.log_time);
+        }
+        failed_at.unwrap_or(self.log_time)
     }
 }

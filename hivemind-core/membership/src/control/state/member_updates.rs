@@ -19,7 +19,7 @@ use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
 use crate::protocol::control_outcome::ControlRefusal;
 
 /// Whether a voter or learner that has failed must still be marked. It may have failed while its
-/// site was cut off.
+/// site was partitioned.
 pub(in crate::control) fn lacks_failure_mark(cluster_state: &ClusterState, node: NodeId) -> bool {
     cluster_state.stays_when_down(node)
         && (!cluster_state.has_failed(node) || cluster_state.is_cut_off(node))

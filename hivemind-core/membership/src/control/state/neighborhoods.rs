@@ -19,7 +19,10 @@ use super::ReplicatedState;
 /// The site that counts for the placement of a member. Older voters know no sites, and all voters
 /// must decide alike.
 pub(super) fn site_of<'a>(member: &'a MemberInfo, state: &ClusterState) -> Option<&'a str> {
-    member.site().filter(|_| state.has_feature(SITES))
+    if !state.has_feature(SITES) {
+        return None;
+    }
+    member.site()
 }
 
 /// The sizes and ids of the neighborhoods of each site, the smallest first. An empty neighborhood
@@ -28,9 +31,11 @@ fn by_site(state: &ClusterState) -> BTreeMap<Option<&str>, Vec<(usize, Neighborh
     let has_sites = state.has_feature(SITES);
     let mut sites: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (&id, neighborhood) in state.neighborhoods() {
-        let site = state
-            .site_of_neighborhood(neighborhood)
-            .filter(|_| has_sites);
+        let site = if has_sites {
+            state.site_of_neighborhood(neighborhood)
+        } else {
+            None
+        };
         sites
             .entry(site)
             .or_default()

@@ -31,8 +31,9 @@ impl ReplicatedState {
     /// replaces it. `copied` are the regions of which the node has the data in the backup.
     ///
     /// # Errors
-    /// [`ControlRefusal::MissingFeatures`]: the program of the new voter is too old. [`ControlRefusal::StillMember`]: its key is not new.
-    /// [`ControlRefusal::Invalid`]: the list of revoked keys is full.
+    /// [`ControlRefusal::MissingFeatures`]: the binary of the new voter is too old.
+    /// [`ControlRefusal::StillMember`]: its key is not new. [`ControlRefusal::Invalid`]: the list
+    /// of revoked keys is full.
     pub fn restore(
         mut self,
         voter: MemberInfo,

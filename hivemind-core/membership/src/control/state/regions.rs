@@ -36,7 +36,7 @@ impl Content {
 }
 
 pub(super) fn create(cluster_state: &ClusterState, name: &RegionName, voters: u8) -> Decision {
-    // Records would take the name from the program that waits for it.
+    // Records would take the name from the application that waits for it.
     let is_installed = cluster_state
         .installed_state_machines()
         .any(|installed| installed == name);
@@ -252,8 +252,8 @@ pub(super) fn confirm_voters(
     )
 }
 
-/// Continues a region with the copy of `node`, as a new Raft group. The voters of the former group
-/// stop when they learn of it.
+/// Continues a region with the replica of `node`, as a new Raft group. The voters of the former
+/// group stop when they learn of it.
 pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId) -> Decision {
     cluster_state.require_member(node)?;
     let region = cluster_state
@@ -269,7 +269,7 @@ pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId
     continue_on(cluster_state, node, region.clone(), group)
 }
 
-/// Gives a region a new Raft group, which begins with the copy of `node`.
+/// Gives a region a new Raft group, which begins with the replica of `node`.
 fn continue_on(
     cluster_state: &ClusterState,
     node: NodeId,
@@ -279,7 +279,7 @@ fn continue_on(
     let mut voters = BTreeSet::new();
     let mut leaving = BTreeSet::new();
     if former.is_state_machine() && !cluster_state.has_installed(node, &region.name) {
-        // It cannot run the copy, so it holds it for the first host that asks.
+        // It cannot run the replica, so it holds it for the first host that asks.
         leaving.insert(node);
     } else {
         voters.insert(node);
@@ -299,7 +299,7 @@ fn continue_on(
     )
 }
 
-/// Like [`recover`], but with the copy of any host of the region. The cluster may not know the
+/// Like [`recover`], but with the replica of any host of the region. The cluster may not know the
 /// region.
 pub(super) fn continue_with_copy(
     cluster_state: &ClusterState,
@@ -382,7 +382,7 @@ pub(super) fn adopt(
 }
 
 impl ReplicatedState {
-    /// `node` has an old copy of a region's data, but is not a voter. If the voters run, they
+    /// `node` has an old replica of a region's data, but is not a voter. If the voters run, they
     /// confirm that they do not need it.
     pub(super) fn append_copy_of_region(&mut self, group: GroupId, node: NodeId) {
         let Some(region) = self
@@ -400,7 +400,7 @@ impl ReplicatedState {
         }
     }
 
-    /// Continues a region with the copy that `node` has from a backup, even if its voters run.
+    /// Continues a region with the replica that `node` has from a backup, even if its voters run.
     pub fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), ControlRefusal> {
         let region = self
             .cluster_state

@@ -46,8 +46,8 @@ pub(super) fn declare(
     }))
 }
 
-/// The first host that asks gets a held copy. The planner could choose one of the lost hosts, whose
-/// failure may not be known yet.
+/// The first host that asks gets a held replica. The planner could choose one of the lost hosts,
+/// whose failure may not be known yet.
 fn take_over_held_copy(cluster_state: &ClusterState, node: NodeId) -> DetailedDecision {
     let Some(group) = cluster_state.held_state_machine_for(node) else {
         return Ok(None);
@@ -96,13 +96,13 @@ pub(super) fn adopt(
 
 impl ReplicatedState {
     /// `node` has begun a generation without the voters `lost`. Continues each state machine that
-    /// had no others with the copy of `node`.
+    /// had no others with the replica of `node`.
     ///
-    /// If another host of a state machine is left, that may have a newer copy, so an operator must
-    /// choose.
+    /// If another host of a state machine is left, that may have a newer replica, so an operator
+    /// must choose.
     pub(super) fn continue_state_machines(&mut self, node: NodeId, lost: &[NodeId]) {
         for (group, region) in self.cluster_state.regions().clone() {
-            // A copy that has stopped can be far behind, so the recovery does not name it.
+            // A replica that has stopped can be far behind, so the recovery does not name it.
             let is_usable = self
                 .cluster_state
                 .recovery()
@@ -118,8 +118,8 @@ impl ReplicatedState {
                 .chain(&region.voters)
                 .all(|voter| *voter == node);
             let source = match region.reported.is_empty() {
-                // The lost voters may have chosen a first voter for a held copy, and no group may
-                // begin twice.
+                // The lost voters may have chosen a first voter for a held replica, and no group
+                // may begin twice.
                 true => region
                     .leaving
                     .get(&node)

@@ -73,7 +73,7 @@ pub(super) fn report_reboot(
 ) -> DetailedDecision {
     cluster_state.require_feature(Some(TIMING))?;
     let name = &cluster_state.require_member(node)?.name;
-    // A repeated report must not end the sessions of the new boot.
+    // A retried report must not end the sessions of the new boot.
     if cluster_state
         .last_reboot(name)
         .is_some_and(|last| last.current == reboot.current)

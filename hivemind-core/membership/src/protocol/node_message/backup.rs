@@ -10,14 +10,14 @@ use serde::{Deserialize, Serialize};
 pub struct BackupTransfer {
     /// The voter of the cluster that asks.
     pub voter: NodeId,
-    /// The member that has a copy of the region.
+    /// The member that has a replica of the region.
     pub host: NodeId,
     /// A random number.
     pub number: u64,
 }
 
-/// A request of the voter, or an answer of the host. The voter repeats a request that gets no
-/// answer.
+/// A request of the voter, or a response of the host. The voter retries a request that gets no
+/// response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BackupStep {
     /// Asks the host to prepare a backup.
@@ -33,12 +33,12 @@ pub enum BackupStep {
     Wanted {
         /// The first byte of the chunk. The size of the backup ends the transfer.
         offset: u64,
-        /// Its maximum size in bytes. With 0, the answer only shows that the host is ready.
+        /// Its maximum size in bytes. With 0, the response only shows that the host is ready.
         max: u64,
     },
     /// The wanted bytes.
     Piece(Piece),
-    /// The host has no readable copy, or does not know the transfer.
+    /// The host has no readable replica, or does not know the transfer.
     Failed,
 }
 
@@ -47,7 +47,7 @@ pub enum BackupStep {
 pub struct BackupMessage {
     /// The transfer that it belongs to.
     pub transfer: BackupTransfer,
-    /// The request or the answer.
+    /// The request or the response.
     pub step: BackupStep,
 }
 

@@ -48,10 +48,10 @@ pub enum Form {
 pub struct Head {
     /// With the number of the batch, this identifies a retry.
     pub sender: SenderId,
-    /// The numbers of the earlier batches that the sender may still repeat.
+    /// The numbers of the earlier batches that the sender may still retry.
     pub open: Vec<u64>,
     /// From the command at each of these indexes on, this credential counts. The first commands
-    /// have the rights of the node. Empty in the log.
+    /// have the permissions of the node. Empty in the log.
     pub credentials: Vec<(usize, Option<PresentedSecret>)>,
 }
 
@@ -90,7 +90,7 @@ impl Batch {
             && is_within_limits
     }
 
-    /// The credential of the command at `index`. `None`: it has the rights of the node.
+    /// The credential of the command at `index`. `None`: it has the permissions of the node.
     pub fn credential(&self, index: usize) -> Option<&PresentedSecret> {
         match &self.form {
             Form::Single => None,

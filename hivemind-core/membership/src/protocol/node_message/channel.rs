@@ -22,7 +22,7 @@ pub enum Request {
     },
     /// A follower passes it on to the leader, like the batch itself.
     AboutBatch(BatchInquiry),
-    /// Queries, each with a number that its answer repeats.
+    /// Queries, each with a number that its response repeats.
     Queries(Vec<(u64, Query)>),
     /// Requests the status of unanswered queries.
     AboutQueries {
@@ -31,7 +31,7 @@ pub enum Request {
         /// The lane of this request and of its response.
         lane: Lane,
     },
-    /// This many bytes of answers have arrived.
+    /// This many bytes of responses have arrived.
     Receipt(usize),
     /// A batch whose commands are one block of LZ4. They have this many bytes.
     Compressed {
@@ -45,12 +45,12 @@ pub enum Request {
     /// A query that the voter repeats until it has news. The voter confirms it with a status. Needs
     /// the feature `sites`, like the next variant.
     Watch {
-        /// Identifies the watch in its status and its answer.
+        /// Identifies the watch in its status and its response.
         number: u64,
         /// The encoded query, with its credential.
         query: GroupRequest,
     },
-    /// The answer to this watch has arrived, or is not wanted any more.
+    /// The response to this watch has arrived, or is not wanted any more.
     EndWatch(u64),
 }
 
@@ -73,10 +73,10 @@ pub enum Response {
         /// The lane of the request, which the response takes too.
         lane: Lane,
     },
-    /// An answer is `None` if the voter cannot answer now. It may want an ack for these answers
+    /// A response is `None` if the voter cannot respond now. It may want an ack for these responses
     /// and earlier ones.
     Answers {
-        /// Each answer with the number of its query.
+        /// Each response with the number of its query.
         answers: Vec<(u64, Option<Bytes>)>,
         /// The number of bytes to acknowledge with [`Request::Receipt`].
         receipt: Option<usize>,
@@ -98,7 +98,7 @@ pub enum Response {
 pub struct Query {
     /// The encoded query, with its credential.
     pub request: GroupRequest,
-    /// Whether the answer must include all writes that were confirmed before the query.
+    /// Whether the response must include all writes that were confirmed before the query.
     pub is_linearizable: bool,
 }
 
@@ -128,14 +128,14 @@ pub enum Lane {
 /// What a voter knows of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Status {
-    /// It will answer. What it waits for has made no progress for this time.
+    /// It will respond. What it waits for has made no progress for this time.
     Working {
         /// The time since the last progress.
         idle: Duration,
     },
     /// It has sent the outcomes of the batch.
     Applied,
-    /// The request has not arrived, or the voter has answered and forgotten it.
+    /// The request has not arrived, or the voter has responded and forgotten it.
     Missing,
 }
 

@@ -1,5 +1,5 @@
-//! How the first voter of a state machine fetches its copy from a host without the program. It
-//! needs the feature `v0-1-3`.
+//! How the first voter of a state machine fetches its replica from a host without the application.
+//! It needs the feature `v0-1-3`.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

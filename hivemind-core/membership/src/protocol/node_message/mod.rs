@@ -134,7 +134,7 @@ pub enum NodeMessage {
         group: GroupId,
         /// Identifies the process that sends the request. Its counter is 0.
         requester: ProposalId,
-        /// Outcomes, answers, or statuses.
+        /// Outcomes, responses, or statuses.
         response: Response,
     },
 }
@@ -165,7 +165,7 @@ impl NodeFrame {
 
 /// A message between the voters of a region, which only `hivemind-core` can decode.
 ///
-/// An answer can have megabytes of records. So it passes the machine as bytes, and the workers of
+/// A response can have megabytes of records. So it passes the machine as bytes, and the workers of
 /// the replicas convert it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EncodedPeerMessage(pub Bytes);

@@ -19,7 +19,7 @@ pub enum ShipMessage {
     /// From a subscriber aboard to its peer ashore: compares their configs, and asks for the next
     /// changes.
     Follow(Follow),
-    /// The answer of that peer to a `Follow`.
+    /// The response of that peer to a `Follow`.
     Differences(Differences),
     /// From that subscriber to the others aboard, which then need not follow the shore themselves.
     Following(ShipInterest),

@@ -10,10 +10,10 @@ use crate::protocol::message::FailureReport;
 pub enum SiteMessage {
     /// From a host of a ship to its home voter.
     Keepalive {
-        /// Its neighbors that do not answer it.
+        /// Its neighbors that do not respond to it.
         failed: Vec<NodeId>,
     },
-    /// The answer. Its header has the leader heartbeat and the position of the event log.
+    /// The response. Its header has the leader heartbeat and the position of the event log.
     KeepaliveAck {
         /// Whether the voter lacks a leader. The ship cannot tell that itself, because heartbeats
         /// also reach it from subscribers ashore.
@@ -28,7 +28,7 @@ pub enum SiteMessage {
     },
     /// From a subscriber to any member.
     VerdictRequest,
-    /// The answer: the neighbors that do not answer the sender.
+    /// The response: the neighbors that do not respond to the sender.
     Verdicts(FailureReport),
 }
 

@@ -52,7 +52,7 @@ pub struct AdmissionState {
     /// The keys of evicted members, which may never join again.
     #[serde(with = "imbl_serde::set")]
     pub(crate) revoked_keys: OrdSet<PublicKey>,
-    /// The hosts whose services an operator took out of all answers, by key, so that this persists
+    /// The hosts whose services an operator took out of rotation, by key, so that this persists
     /// if a failed member joins again. Each with the reason, if the operator gave one.
     #[serde(with = "imbl_serde::map")]
     pub(crate) drained_keys: OrdMap<PublicKey, Option<Label>>,
@@ -535,7 +535,7 @@ impl AdmissionState {
         }
     }
 
-    /// Takes the services of a host out of all answers, or back.
+    /// Takes the services of a host out of rotation, or puts them back.
     pub(super) fn set_drained(
         &mut self,
         key: PublicKey,
@@ -543,21 +543,21 @@ impl AdmissionState {
         reason: Option<&Label>,
         cluster_state: &ClusterState,
     ) -> Decision {
-        let reason = reason.filter(|_| is_drained).cloned();
+        let reason = if is_drained { reason.cloned() } else { None };
         let member = cluster_state.member_by_key(&key);
         if member.is_none() && self.enrolled_keys.get(&key).is_none() {
             return Err(ControlRefusal::NotEnrolled);
         }
         let is_changed = self.drained_keys.get(&key) != is_drained.then_some(&reason);
-        let absent = self
-            .enrolled_keys
-            .get(&key)
-            .filter(|_| member.is_none() && is_changed);
-        let change = absent.map(|host| AdmissionChange::DrainChanged {
-            name: host.name.clone(),
-            is_drained,
-            reason: reason.clone(),
-        });
+        // A member gets an event of its own, below.
+        let change = match self.enrolled_keys.get(&key) {
+            Some(host) if member.is_none() && is_changed => Some(AdmissionChange::DrainChanged {
+                name: host.name.clone(),
+                is_drained,
+                reason: reason.clone(),
+            }),
+            _ => None,
+        };
         if !is_drained {
             self.drained_keys.remove(&key);
         } else if self.drained_keys.len() < MAX_ENROLLED {

@@ -166,7 +166,7 @@ pub(super) struct Credential {
 }
 
 impl Credential {
-    /// The right applies to records too, as for a new credential without grants.
+    /// The permission applies to records too, as for a new credential without grants.
     pub(super) fn convert(self) -> access::Credential {
         access::Credential {
             label: self.label,
