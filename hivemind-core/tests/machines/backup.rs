@@ -14,7 +14,8 @@ use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
 use hivemind_core::time::{Now, Time, Timestamp};
 use hivemind_core::wire::access::{Credential, CredentialId, Label};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -402,7 +403,11 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
         right: None,
         grants: Grants::default(),
     };
-    commit(&mut net, 1, Command::CreateCredential { id, credential });
+    commit(
+        &mut net,
+        1,
+        ControlOperation::CreateCredential { id, credential },
+    );
     create_token(&mut net, "v1", 2, "rack7");
     let backup = backup(&net, "v1");
     let node = net.node("h2");
@@ -410,7 +415,7 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     commit(
         &mut net,
         3,
-        Command::SetDrained {
+        ControlOperation::SetDrained {
             key: keys_of("h1").0,
             is_drained: true,
             reason: None,
@@ -419,13 +424,13 @@ fn a_restore_lists_the_revocations_that_it_undoes_also_after_another_recovery() 
     commit(
         &mut net,
         4,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },
     );
-    commit(&mut net, 5, Command::RevokeToken { id: token });
-    commit(&mut net, 6, Command::RevokeCredential { id });
+    commit(&mut net, 5, ControlOperation::RevokeToken { id: token });
+    commit(&mut net, 6, ControlOperation::RevokeCredential { id });
     for lost in ["v2", "v3"] {
         net.kill(lost);
     }

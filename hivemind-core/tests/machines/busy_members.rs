@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 
 use super::network::{Network, NodeKind};
 
@@ -53,7 +53,7 @@ fn a_member_stays_while_no_ping_can_leave_the_others() {
     for _ in 0..100 {
         ["v1", "h1", "h2", "h3", "h4"]
             .into_iter()
-            .for_each(|name| net.handle(name, Input::Unsent { peer }));
+            .for_each(|name| net.handle(name, MachineInput::Unsent { peer }));
         net.run(Duration::from_millis(100));
     }
     assert_eq!(members(&net), 6);
@@ -68,9 +68,9 @@ fn a_member_without_an_answer_to_connection_attempts_is_removed() {
     net.kill("h5");
     for round in 0..100 {
         for name in ["v1", "h1", "h2", "h3", "h4"] {
-            net.handle(name, Input::Unsent { peer });
+            net.handle(name, MachineInput::Unsent { peer });
             if round % 30 == 29 {
-                net.handle(name, Input::DialUnanswered { peer });
+                net.handle(name, MachineInput::DialUnanswered { peer });
             }
         }
         net.run(Duration::from_millis(100));
@@ -89,7 +89,7 @@ fn nodes_that_read_their_frames_late_remove_no_member() {
             let waited = Duration::from_secs(1);
             net.handle(
                 name,
-                Input::Received {
+                MachineInput::Received {
                     peer,
                     source,
                     channel: Channel::Datagram,

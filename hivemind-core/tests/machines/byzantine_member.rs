@@ -7,13 +7,14 @@ use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_core::frame::{Channel, Frame, Header, LeaderHeartbeat};
 use hivemind_core::ids::{BootNonce, Digest256, Epoch, Index, NeighborhoodId, NodeId, ProposalId};
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{Input, Phase};
+use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::message::{
     AdmissionMessage, ClusterSnapshot, ControlMessage, EventsMessage, MembershipMessage, Message,
     ResumeResponse,
 };
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent, VotingStatus};
 
 use super::network::{CLUSTER, Network, NodeKind, keys_of, seconds};
@@ -65,7 +66,8 @@ impl Attacker {
             .position
             .expect("a member")
             .index;
-        self.net.propose("v1", 30, Command::AdvanceEpoch { floor });
+        self.net
+            .propose("v1", 30, ControlOperation::AdvanceEpoch { floor });
     }
 
     /// The attacker sends a message.
@@ -79,7 +81,7 @@ impl Attacker {
         let bytes = Frame { header, message }.encode();
         self.net.handle(
             to,
-            Input::Received {
+            MachineInput::Received {
                 peer,
                 source,
                 channel: Channel::Ordered,
@@ -301,7 +303,7 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
     attacker.net.propose(
         "h1",
         7,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: Duration::from_secs(600),
         },
@@ -314,7 +316,7 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
         attacker.net.propose(
             "v1",
             20 + request,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node: other,
                 grace: Duration::from_secs(1),
             },
@@ -572,7 +574,7 @@ fn a_removed_member_that_reaches_no_voter_joins_again_after_a_while() {
     attacker.net.propose(
         "v1",
         77,
-        Command::Leave {
+        ControlOperation::Leave {
             node: former,
             reason: LeaveReason::Failed {
                 reporters: Vec::new(),
@@ -602,7 +604,7 @@ fn one_member_cannot_reply_to_a_removed_voter_in_place_of_the_voters() {
     let former = attacker.net.node("v3");
     attacker
         .net
-        .propose("v1", 30, Command::RemoveVoter { node: former });
+        .propose("v1", 30, ControlOperation::RemoveVoter { node: former });
     attacker.net.run(Duration::from_secs(5));
     assert_eq!(
         attacker.net.machine("v3").status().voting_status,

@@ -6,11 +6,9 @@ use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{
-    GLOBAL, NewRecord, Region, RegionCommand, RegionQuery, Revision, StreamName, Subject,
-};
-use hivemind_core::wire::codec;
-use hivemind_records::later::{self, LaterCommand, Step, Transaction, Value};
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, Revision, StreamName, Subject};
+use hivemind_records::internal::{Operation, Query, wire};
+use hivemind_records::later::{Step, Transaction, Value};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{CapturedFrame, Network, NodeKind, seconds};
@@ -40,9 +38,9 @@ fn put(author: &str, key: &str, bytes: usize) -> GroupRequest {
         Subject::new(key).expect("a valid key"),
         vec![7; bytes].into(),
     );
-    codec::encode(&RegionCommand::Write {
+    wire::encode_operation(&Operation::Write {
         stream: table(),
-        records: vec![record],
+        records: [record].into(),
         author: author.into(),
         batch: None,
     })
@@ -61,7 +59,7 @@ fn propose(net: &mut Network, at: &str, request: u64, command: GroupRequest) {
 }
 
 fn read(net: &mut Network, request: u64, revisions: Vec<Revision>) {
-    let query = codec::encode(&RegionQuery::Exact {
+    let query = wire::encode_query(&Query::Exact {
         stream: table(),
         revisions,
     })
@@ -245,7 +243,11 @@ fn the_outcomes_of_one_batch_can_exceed_a_frame() {
             &mut net,
             HOST,
             request,
-            later::encode(&LaterCommand::Transact(transaction, HOST.into())).into(),
+            wire::encode_operation(&Operation::Transact {
+                transaction,
+                author: HOST.into(),
+            })
+            .into(),
         );
     }
     net.run(seconds(1));

@@ -1,16 +1,12 @@
 //! A clock that jumps by more than a day deletes no record until the date is confirmed.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{
-    GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject,
-};
-use hivemind_core::wire::codec;
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamConfig, StreamName, Subject};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_records::internal::{KnownDate, Operation, wire};
 
@@ -43,13 +39,13 @@ fn next_request(net: &Network, at: &str) -> u64 {
     net.nodes[at].replies.len() as u64 + 20_000
 }
 
-fn propose(net: &mut Network, at: &str, group: GroupId, command: Vec<u8>) {
+fn propose(net: &mut Network, at: &str, group: GroupId, operation: &Operation) {
     net.handle(
         at,
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request: RequestId(next_request(net, at)),
             group,
-            command: command.into(),
+            command: wire::encode_operation(operation).into(),
         },
     );
     net.run(seconds(1));
@@ -58,12 +54,12 @@ fn propose(net: &mut Network, at: &str, group: GroupId, command: Vec<u8>) {
 /// Creates a log that keeps its records for a week, with one record.
 fn write_record(net: &mut Network, at: &str, group: GroupId) {
     let stream = StreamName::new("week").expect("a valid name");
-    let create = RegionCommand::ConfigureStream {
+    let create = Operation::ConfigureStream {
         stream: stream.clone(),
         config: StreamConfig::log(Some(7 * DAY)),
         is_new: true,
     };
-    propose(net, at, group, codec::encode(&create));
+    propose(net, at, group, &create);
     let records = vec![NewRecord::new(
         Subject::new("a").expect("a valid subject"),
         Bytes::new(),
@@ -72,12 +68,12 @@ fn write_record(net: &mut Network, at: &str, group: GroupId) {
         net,
         at,
         group,
-        codec::encode(&RegionCommand::Write {
+        &Operation::Write {
             stream,
-            records,
-            author: Arc::from(at),
+            records: records.into(),
+            author: at.into(),
             batch: None,
-        }),
+        },
     );
 }
 
@@ -129,12 +125,7 @@ fn a_sole_voter_keeps_its_records_until_the_operator_confirms_the_date() {
             assert_eq!(has_problem(&mut net, "v1"), days > 0, "{days} days");
         }
         let known = KnownDate::certain(net.wall("v1").wall);
-        propose(
-            &mut net,
-            "v1",
-            GLOBAL,
-            wire::encode_operation(&Operation::ConfirmDate { known }),
-        );
+        propose(&mut net, "v1", GLOBAL, &Operation::ConfirmDate { known });
         net.run(seconds(2));
         assert!(!has_record(&net, "v1", GLOBAL));
         assert!(!has_problem(&mut net, "v1"));

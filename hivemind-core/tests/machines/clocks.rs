@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use crate::network::{Network, keys_of, seconds};
 use crate::problems::listed;
@@ -37,7 +37,7 @@ fn log_clock_error(net: &mut Network, request: u64) -> u64 {
     net.propose(
         "v2",
         request,
-        Command::SetDrained {
+        ControlOperation::SetDrained {
             key: keys_of("h2").0,
             is_drained,
             reason: None,
@@ -103,7 +103,7 @@ fn the_log_clock_returns_when_all_clocks_were_ahead() {
         net.propose(
             "v1",
             request,
-            Command::RevokeToken {
+            ControlOperation::RevokeToken {
                 id: keys_of("unknown").0,
             },
         );

@@ -11,11 +11,12 @@ use hivemind_core::internal::{
     ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, comparison, surveyed_comparisons,
 };
 use hivemind_core::machine::MachineInput;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject};
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamName, Subject};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_records::internal::{Operation, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::frame_corpus::CorpusFrame;
@@ -105,9 +106,9 @@ fn falsify_value(net: &mut Network, received: [&str; 2]) {
         Subject::new("colour").expect("a valid key"),
         SENT.into(),
     )];
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream: StreamName::new("kv").expect("a valid name"),
-        records,
+        records: records.into(),
         author: "v1".into(),
         batch: None,
     };
@@ -116,7 +117,7 @@ fn falsify_value(net: &mut Network, received: [&str; 2]) {
         MachineInput::ProposeToGroup {
             request: RequestId(1),
             group: GLOBAL,
-            command: codec::encode(&command).into(),
+            command: wire::encode_operation(&command).into(),
         },
         received,
     );

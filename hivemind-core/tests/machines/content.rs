@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use hivemind_core::groups::{Access, InstalledGroup, ReplicatedData, SnapshotError};
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -89,7 +89,7 @@ impl KeySet {
         let request = RequestId(net.nodes[at].replies.len() as u64 + 20_000);
         net.handle(
             at,
-            Input::ProposeToGroup {
+            MachineInput::ProposeToGroup {
                 request,
                 group,
                 command: key.as_bytes().to_vec().into(),
@@ -113,7 +113,7 @@ impl KeySet {
         let query = codec::encode(&Bytes::from_static(b"keys")).into();
         net.handle(
             at,
-            Input::QueryGroup {
+            MachineInput::QueryGroup {
                 request,
                 group,
                 query,

@@ -1,18 +1,14 @@
 //! A voter that has lost the log of one Raft group gets a new copy, and does no harm meanwhile.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::machine::{Input, Phase, Reply};
+use hivemind_core::machine::{MachineInput, Phase, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionCommand, StreamName, Subject,
-};
-use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, Region, StreamName, Subject};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::{Operation, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 
@@ -33,7 +29,7 @@ pub(crate) fn cluster(kinds: [NodeKind; 3], size: u8) -> (Network, GroupId) {
     net.propose(
         "v1",
         1,
-        Command::CreateRegion {
+        ControlOperation::CreateRegion {
             name: name.clone(),
             voters: size,
         },
@@ -58,19 +54,18 @@ pub(crate) fn put(net: &mut Network, at: &str, group: GroupId) -> bool {
         Bytes::from_static(b"1"),
     );
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let author = Arc::from(at);
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream,
-        records: vec![record],
-        author,
+        records: [record].into(),
+        author: at.into(),
         batch: None,
     };
     net.handle(
         at,
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request,
             group,
-            command: codec::encode(&command).into(),
+            command: wire::encode_operation(&command).into(),
         },
     );
     while !net.nodes[at].replies.contains_key(&request) {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use hivemind_core::frame::{Channel, Frame, Header, VERSION};
 use hivemind_core::ids::{BootNonce, Digest256, Index, NodeId, NodeName, Position, ProposalId};
 use hivemind_core::keys::{Keys, Purpose};
-use hivemind_core::machine::{Input, Phase};
+use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::message::{
     AdmissionMessage, ControlMessage, EventsMessage, MembershipMessage, Message, ResumeResponse,
 };
@@ -15,6 +15,7 @@ use hivemind_core::rng::Rng;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Command, Outcome, Proposal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::{JoinRequest, SignedJoin};
 use protobuf::{Message as _, ProtobufEnum as _};
@@ -165,7 +166,7 @@ impl Attack {
             .address;
         self.net.handle(
             to,
-            Input::Received {
+            MachineInput::Received {
                 peer,
                 source,
                 channel,
@@ -283,7 +284,7 @@ fn a_cluster_works_after_a_member_sent_damaged_frames() {
         net.propose(
             name,
             100 + request as u64,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: Duration::from_secs(1),
             },
@@ -501,7 +502,7 @@ fn only_voters_report_the_outcome_of_a_proposal() {
     attack.net.propose(
         "h1",
         7,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Requested,
         },

@@ -6,11 +6,10 @@ use std::time::Duration;
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::internal::continues_outvoted_copy;
-use hivemind_core::machine::{Input, InputAnswer, MachineInput, RegionRecoveryError, Reply};
-use hivemind_core::regions::{GLOBAL, Region, RegionQuery, Revision, Subject};
-use hivemind_core::wire::codec;
+use hivemind_core::machine::{InputAnswer, MachineInput, RegionRecoveryError, Reply};
+use hivemind_core::regions::{GLOBAL, Region, Revision, Subject};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::later::{self, LaterCommand};
+use hivemind_records::internal::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -44,11 +43,11 @@ fn purge(net: &mut Network, key: &str) {
     let key = Subject::new(key).expect("a valid key");
     propose(
         net,
-        later::encode(&LaterCommand::Purge {
+        &Operation::Purge {
             stream: table(),
             key,
             author: "v1".into(),
-        }),
+        },
     );
 }
 
@@ -85,14 +84,14 @@ fn stop_and_falsify(net: &mut Network, name: &str, group: GroupId, value: &str) 
 /// A read at `v3` that needs no quorum.
 fn read(net: &mut Network, revision: u64) -> Option<bytes::Bytes> {
     let request = RequestId(net.nodes["v3"].replies.len() as u64 + 60_000);
-    let query = codec::encode(&RegionQuery::Exact {
+    let query = wire::encode_query(&Query::Exact {
         stream: table(),
         revisions: vec![Revision(revision)],
     })
     .into();
     net.handle(
         "v3",
-        Input::QueryGroup {
+        MachineInput::QueryGroup {
             request,
             group: GLOBAL,
             query,
@@ -246,14 +245,14 @@ fn a_region_continues_with_an_outvoted_copy_only_if_the_operator_names_it() {
             seconds(7)
         ));
     }
-    let command = later::encode(&LaterCommand::Purge {
+    let command = wire::encode_operation(&Operation::Purge {
         stream: table(),
         key: Subject::new("other").unwrap(),
         author: "v1".into(),
     });
     net.handle(
         "v1",
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request: RequestId(1),
             group,
             command: command.into(),

@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use hivemind_core::ids::{Digest256, Index, NodeName, RequestId};
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{HaltReason, Input, Phase, Reply};
+use hivemind_core::machine::{HaltReason, MachineInput, Phase, Reply};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{
     AdmissionPolicy, Credential, CredentialId, Enrollment, Label, NodePermissions, Right,
     RolePermissions, SignedEnrollment,
 };
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::grants::Grants;
 
@@ -21,7 +22,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const HASH: Digest256 = Digest256([7; 32]);
 
 /// Creates the token `name`, for all kinds of nodes, valid for 100 s.
-pub(crate) fn create_token(name: &str, uses: u32) -> Command {
+pub(crate) fn create_token(name: &str, uses: u32) -> ControlOperation {
     let permissions = NodePermissions {
         roles: ["host", "subscriber"]
             .map(|name| RolePermissions::unrestricted(kind(name)))
@@ -30,7 +31,7 @@ pub(crate) fn create_token(name: &str, uses: u32) -> Command {
         grants: Grants::default(),
     };
     let label = Label::new(name).expect("a valid label");
-    Command::CreateToken {
+    ControlOperation::CreateToken {
         id: keys_of(name).public(),
         label,
         permissions,
@@ -40,8 +41,8 @@ pub(crate) fn create_token(name: &str, uses: u32) -> Command {
 }
 
 /// Enrolls the key of `node` under its own name.
-pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> Command {
-    Command::Enroll(
+pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> ControlOperation {
+    ControlOperation::Enroll(
         SignedEnrollment::new(
             enrollment(token, node, node, node_kind),
             &keys_of(token),
@@ -74,14 +75,14 @@ fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrol
 }
 
 /// Creates the credential 1.
-pub(crate) fn create_credential() -> Command {
+pub(crate) fn create_credential() -> ControlOperation {
     let credential = Credential {
         label: Label::new("ci").expect("a valid label"),
         hash: HASH,
         right: Some(Right::Write),
         grants: Grants::default(),
     };
-    Command::CreateCredential {
+    ControlOperation::CreateCredential {
         id: CredentialId(1),
         credential,
     }
@@ -105,7 +106,7 @@ impl EnrolledCluster {
     }
 
     /// Proposes a command through a node, and returns the outcome.
-    fn propose(&mut self, through: &str, command: Command) -> Outcome {
+    fn propose(&mut self, through: &str, command: ControlOperation) -> Outcome {
         self.requests += 1;
         self.net.propose(through, self.requests, command);
         self.net.run(SECOND);
@@ -115,7 +116,7 @@ impl EnrolledCluster {
             .clone()
     }
 
-    fn commit(&mut self, command: Command) {
+    fn commit(&mut self, command: ControlOperation) {
         let outcome = self.propose("v1", command);
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }
@@ -166,28 +167,28 @@ fn other_members_only_propose_commands_about_themselves() {
     let grace = SECOND;
     let commands_about = |node| {
         [
-            Command::AnnounceRestart { node, grace },
-            Command::FinishRestart { node },
-            Command::UpdateAddresses {
+            ControlOperation::AnnounceRestart { node, grace },
+            ControlOperation::FinishRestart { node },
+            ControlOperation::UpdateAddresses {
                 node,
                 seq: 9,
                 addresses: vec![],
             },
-            Command::UpdateMember {
+            ControlOperation::UpdateMember {
                 node,
                 roles: Vec::new(),
                 voter_eligible: false,
                 features: Default::default(),
             },
-            Command::Leave {
+            ControlOperation::Leave {
                 node,
                 reason: LeaveReason::Evicted,
             },
         ]
     };
     let about_others = [
-        Command::AdvanceEpoch { floor: Index(1) },
-        Command::TransferLeadership { target: None },
+        ControlOperation::AdvanceEpoch { floor: Index(1) },
+        ControlOperation::TransferLeadership { target: None },
     ];
     for command in commands_about(other).into_iter().chain(about_others) {
         assert_eq!(
@@ -234,7 +235,9 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
     let absent = |cluster: &mut EnrolledCluster| -> Vec<String> {
         cluster.requests += 1;
         let request = RequestId(cluster.requests);
-        cluster.net.handle("v1", Input::ListProblems { request });
+        cluster
+            .net
+            .handle("v1", MachineInput::ListProblems { request });
         let Reply::Problems { problems, .. } = &cluster.net.nodes["v1"].replies[&request] else {
             panic!("not a list of problems")
         };
@@ -256,7 +259,7 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
         "{messages:?}"
     );
     cluster.net.restart("h1");
-    cluster.commit(Command::RevokeEnrollment {
+    cluster.commit(ControlOperation::RevokeEnrollment {
         key: keys_of("h2").public(),
     });
     cluster.net.run(10 * SECOND);
@@ -271,8 +274,9 @@ fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
     cluster.add_member("web1", NodeKind::Host);
     cluster.add_member("attacker", NodeKind::Host);
     let renamed = enrollment("t", "web1", "other", NodeKind::Host);
-    let forged =
-        Command::Enroll(SignedEnrollment::new(renamed, &keys_of("t"), &keys_of("attacker")).into());
+    let forged = ControlOperation::Enroll(
+        SignedEnrollment::new(renamed, &keys_of("t"), &keys_of("attacker")).into(),
+    );
     assert_eq!(
         cluster.propose("v1", forged.clone()),
         Outcome::Refused(Refusal::BadProof)
@@ -305,7 +309,7 @@ fn a_stolen_token_cannot_take_the_name_of_an_enrolled_host() {
             &keys_of("t"),
             &keys_of(key),
         );
-        let outcome = cluster.propose("v1", Command::Enroll(renamed.into()));
+        let outcome = cluster.propose("v1", ControlOperation::Enroll(renamed.into()));
         assert!(
             matches!(outcome, Outcome::Refused(Refusal::NameInUse { .. })),
             "{outcome:?}"
@@ -365,7 +369,7 @@ fn an_eviction_revokes_the_key_and_a_removal_after_a_failure_keeps_it() {
     assert_ne!(cluster.net.node("h1"), before);
 
     let node = cluster.net.node("h2");
-    cluster.commit(Command::Leave {
+    cluster.commit(ControlOperation::Leave {
         node,
         reason: LeaveReason::Evicted,
     });
@@ -375,7 +379,7 @@ fn an_eviction_revokes_the_key_and_a_removal_after_a_failure_keeps_it() {
     assert_eq!(cluster.refusal_of("h2"), Refusal::Revoked);
 
     let node = cluster.net.node("h3");
-    cluster.commit(Command::Leave {
+    cluster.commit(ControlOperation::Leave {
         node,
         reason: LeaveReason::Requested,
     });
@@ -455,7 +459,7 @@ fn every_member_knows_the_credentials_whether_it_joined_before_or_after_them() {
             "{name}"
         );
     }
-    cluster.commit(Command::RevokeCredential {
+    cluster.commit(ControlOperation::RevokeCredential {
         id: CredentialId(1),
     });
     for name in ["v1", "h1", "h2", "c1"] {

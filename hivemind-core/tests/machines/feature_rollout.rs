@@ -102,8 +102,8 @@ impl Cluster {
             .clone()
     }
 
-    fn commit(&mut self, command: impl Into<ControlOperation>) {
-        let outcome = self.propose(command.into());
+    fn commit(&mut self, command: ControlOperation) {
+        let outcome = self.propose(command);
         assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     }
 

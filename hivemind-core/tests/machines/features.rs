@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use hivemind_core::machine::{HaltReason, Phase};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
 
 use super::network::{Network, NodeKind, seconds};
@@ -13,7 +14,7 @@ fn enable_x(net: &mut Network, request: u64) -> Outcome {
     net.propose(
         "v1",
         request,
-        Command::EnableFeature {
+        ControlOperation::EnableFeature {
             feature: FeatureName::new("x").expect("a valid name"),
         },
     );

@@ -1,7 +1,7 @@
 //! A new node knows the voters that admitted it. Others may have taken their place before it joins.
 
 use hivemind_core::machine::Phase;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 
 use crate::network::{Network, NodeKind, seconds};
@@ -20,7 +20,7 @@ fn cluster_of_voters(names: &[&str]) -> Network {
 fn cluster_that_replaced_its_first_voter() -> Network {
     let mut net = cluster_of_voters(&["v1", "v2", "v3", "v4"]);
     let node = net.node("v1");
-    net.propose("v1", 1, Command::RemoveVoter { node });
+    net.propose("v1", 1, ControlOperation::RemoveVoter { node });
     net.run(seconds(10));
     assert_eq!(net.machine("v1").status().voting_status, VotingStatus::None);
     net

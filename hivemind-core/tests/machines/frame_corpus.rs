@@ -12,7 +12,7 @@ use hivemind_core::ids::{
     Digest256, Epoch, GroupId, NeighborhoodId, NodeId, PublicKey, RequestId, Seq,
 };
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::message::{
     AdmissionMessage, ConfigsMessage, ControlMessage, EventsMessage, MembershipMessage, Message,
     SnapshotChunk, SnapshotChunkRequest,
@@ -20,7 +20,7 @@ use hivemind_core::message::{
 use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::{ConfigVersion, LeafHashes};
 use hivemind_core::wire::member_info::PeerHint;
 use hivemind_core::wire::recovery::{Recovery, SignedRecovery};
@@ -228,7 +228,7 @@ fn capture_frames() -> Vec<(Channel, Bytes)> {
     net.publish("h1", 1, "one");
     net.handle(
         "h1",
-        Input::Read {
+        MachineInput::Read {
             request: RequestId(2),
         },
     );
@@ -238,13 +238,13 @@ fn capture_frames() -> Vec<(Channel, Bytes)> {
     };
     net.handle(
         "h1",
-        Input::DriverFindings {
+        MachineInput::DriverFindings {
             findings: vec![finding],
         },
     );
     net.handle(
         "c1",
-        Input::ListProblems {
+        MachineInput::ListProblems {
             request: RequestId(3),
         },
     );
@@ -272,7 +272,7 @@ fn capture_frames() -> Vec<(Channel, Bytes)> {
         net.propose(
             "h1",
             request,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: seconds(30),
             },

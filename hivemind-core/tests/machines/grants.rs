@@ -6,24 +6,20 @@ use std::time::Duration;
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::{GroupId, NodeId, NodeName, RequestId};
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{
-    GLOBAL, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
-    Revision, StreamConfig, StreamName, Subject,
-};
+use hivemind_core::regions::{GLOBAL, NewRecord, Revision, StreamConfig, StreamName, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{
     AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, PresentedSecret,
     RolePermissions,
 };
-use hivemind_core::wire::codec;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::internal::{self, Operation, Query, Refusal, wire};
 use hivemind_records::later::{QueuedBatch, QueuedEvent};
 
 use super::enrollment::enroll;
@@ -31,6 +27,9 @@ use super::network::{Network, NodeKind, keys_of, kind};
 
 const SECOND: Duration = Duration::from_secs(1);
 const SHOP: CredentialId = CredentialId(5);
+
+/// What a region decides about an operation or a query.
+type Response = Result<internal::Reply, Refusal>;
 
 fn grants(texts: &[&str]) -> Grants {
     Grants::new(
@@ -52,14 +51,14 @@ fn permissions(texts: &[&str]) -> NodePermissions {
     }
 }
 
-fn write(stream: &str, author: &str) -> RegionCommand {
+fn write(stream: &str, author: &str) -> Operation {
     let records = vec![NewRecord::new(
         Subject::new("a").expect("a valid subject"),
         "1".into(),
     )];
-    RegionCommand::Write {
+    Operation::Write {
         stream: name(stream),
-        records,
+        records: records.into(),
         author: author.into(),
         batch: None,
     }
@@ -93,7 +92,7 @@ impl Cluster {
         };
         let label = Label::new("t").expect("a valid label");
         let permissions = permissions(&["write global/orders"]);
-        cluster.commit(Command::CreateToken {
+        cluster.commit(ControlOperation::CreateToken {
             id: keys_of("t").public(),
             label,
             permissions,
@@ -109,7 +108,7 @@ impl Cluster {
             cluster.net.start(node, node_kind, &["v1"]);
             cluster.net.run(3 * SECOND);
         }
-        let create = |stream| RegionCommand::ConfigureStream {
+        let create = |stream| Operation::ConfigureStream {
             stream: name(stream),
             config: StreamConfig::log(None),
             is_new: true,
@@ -117,13 +116,13 @@ impl Cluster {
         for stream in ["orders", "invoices"] {
             assert_eq!(
                 cluster.change("v2", &create(stream), None),
-                Ok(RegionResult::Done)
+                Ok(Ok(internal::Reply::Done))
             );
         }
         cluster
     }
 
-    fn reply(&mut self, to: &str, input: impl FnOnce(RequestId) -> Input) -> Reply {
+    fn reply(&mut self, to: &str, input: impl FnOnce(RequestId) -> MachineInput) -> Reply {
         self.requests += 1;
         let request = RequestId(self.requests);
         self.net.handle(to, input(request));
@@ -135,12 +134,12 @@ impl Cluster {
             .clone()
     }
 
-    fn commit(&mut self, command: Command) {
-        let reply = self.reply("v1", |request| Input::Propose { request, command });
+    fn commit(&mut self, operation: ControlOperation) {
+        let reply = self.reply("v1", |request| MachineInput::Propose { request, operation });
         let Reply::Proposed(Outcome::Committed { position }) = reply else {
             panic!("{reply:?}")
         };
-        let confirmed = self.reply("v1", |request| Input::ConfirmAtVoters {
+        let confirmed = self.reply("v1", |request| MachineInput::ConfirmAtVoters {
             request,
             index: position.index,
         });
@@ -152,18 +151,33 @@ impl Cluster {
         );
     }
 
-    /// Sends a command through a node, as a program on it can that ignores all checks there.
+    /// Sends an operation through a node, as a program on it can that ignores all checks there.
     fn change(
         &mut self,
         through: &str,
-        command: &RegionCommand,
+        operation: &Operation,
         secret: Option<&str>,
-    ) -> Result<RegionResult, GroupOutcome> {
-        self.send(through, codec::encode(command), secret)
+    ) -> Result<Response, GroupOutcome> {
+        let command = GroupRequest {
+            body: wire::encode_operation(operation).into(),
+            credential: secret.map(PresentedSecret::from),
+        };
+        let group = self.region;
+        match self.reply(through, |request| MachineInput::ProposeToGroup {
+            request,
+            group,
+            command,
+        }) {
+            Reply::GroupOutcome(
+                GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result },
+            ) => Ok(wire::decode_result(&result).expect("results decode")),
+            Reply::GroupOutcome(outcome) => Err(outcome),
+            reply => panic!("{reply:?}"),
+        }
     }
 
     /// Delivers a new event from the queue of `h1`.
-    fn deliver(&mut self, subject: &str, secret: &str) -> Result<RegionResult, GroupOutcome> {
+    fn deliver(&mut self, subject: &str, secret: &str) -> Result<Response, GroupOutcome> {
         let mut batch = QueuedBatch::new(
             NodeName::new("h1").expect("a valid name"),
             name("invoices"),
@@ -175,11 +189,11 @@ impl Cluster {
             "1".into(),
             Timestamp(1),
         ));
-        self.send(
+        self.change(
             "h1",
-            wire::encode_operation(&Operation::WriteQueued {
+            &Operation::WriteQueued {
                 batch: Box::new(batch),
-            }),
+            },
             Some(secret),
         )
     }
@@ -204,52 +218,28 @@ impl Cluster {
         ));
     }
 
-    fn send(
-        &mut self,
-        through: &str,
-        body: Vec<u8>,
-        secret: Option<&str>,
-    ) -> Result<RegionResult, GroupOutcome> {
-        let command = GroupRequest {
-            body: body.into(),
+    fn ask(&mut self, through: &str, query: &Query, secret: Option<&str>) -> Response {
+        let encoded = GroupRequest {
+            body: wire::encode_query(query).into(),
             credential: secret.map(PresentedSecret::from),
         };
         let group = self.region;
-        match self.reply(through, |request| Input::ProposeToGroup {
+        match self.reply(through, |request| MachineInput::QueryGroup {
             request,
             group,
-            command,
-        }) {
-            Reply::GroupOutcome(
-                GroupOutcome::Applied { result, .. } | GroupOutcome::Denied { result },
-            ) => Ok(codec::decode::<RegionResult, 10_000>(&result).expect("results decode")),
-            Reply::GroupOutcome(outcome) => Err(outcome),
-            reply => panic!("{reply:?}"),
-        }
-    }
-
-    fn ask(&mut self, through: &str, query: &RegionQuery, secret: Option<&str>) -> RegionAnswer {
-        let query = GroupRequest {
-            body: codec::encode(query).into(),
-            credential: secret.map(PresentedSecret::from),
-        };
-        let group = self.region;
-        match self.reply(through, |request| Input::QueryGroup {
-            request,
-            group,
-            query,
+            query: encoded,
             is_linearizable: true,
         }) {
             Reply::GroupAnswer(Some(answer)) => {
-                codec::decode::<RegionAnswer, 10_000>(&answer).expect("answers decode")
+                wire::decode_answer(query, &answer).expect("answers decode")
             }
             reply => panic!("{reply:?}"),
         }
     }
 }
 
-fn is_written(result: &Result<RegionResult, GroupOutcome>) -> bool {
-    matches!(result, Ok(RegionResult::Written { .. }))
+fn is_written(result: &Result<Response, GroupOutcome>) -> bool {
+    matches!(result, Ok(Ok(internal::Reply::Written(_))))
 }
 
 #[test]
@@ -273,42 +263,42 @@ fn a_host_reaches_only_the_records_of_its_grants() {
         );
     }
     // Only the leader itself sends these.
-    for internal in [RegionCommand::Expire, RegionCommand::BeginTerm] {
+    for operation in [Operation::Expire {}, Operation::BeginTerm {}] {
         assert_eq!(
-            cluster.change("h1", &internal, None),
+            cluster.change("h1", &operation, None),
             Err(GroupOutcome::Invalid)
         );
     }
     let refusal = |needed: &str| {
         let needed = needed.parse().expect("a valid grant");
-        RegionError::Denied(AccessError::Host {
+        Refusal::Denied(AccessError::Host {
             name: NodeName::new("h1").expect("a valid name"),
             needed,
         })
     };
     assert_eq!(
         cluster.change("h1", &write("invoices", "h1"), None),
-        Ok(RegionResult::Refused(refusal("write global/invoices")))
+        Ok(Err(refusal("write global/invoices")))
     );
-    let delete = RegionCommand::DeleteStream {
+    let delete = Operation::DeleteStream {
         stream: name("orders"),
     };
     assert_eq!(
         cluster.change("h1", &delete, None),
-        Ok(RegionResult::Refused(refusal("admin global/orders")))
+        Ok(Err(refusal("admin global/orders")))
     );
-    let consumers = |stream| RegionQuery::Consumers {
+    let consumers = |stream| Query::Consumers {
         stream: name(stream),
     };
     assert_eq!(
         cluster.ask("h1", &consumers("orders"), None),
-        RegionAnswer::Consumers(Vec::new())
+        Ok(internal::Reply::Consumers(Vec::new()))
     );
     assert_eq!(
         cluster.ask("h1", &consumers("invoices"), None),
-        RegionAnswer::Refused(refusal("read global/invoices"))
+        Err(refusal("read global/invoices"))
     );
-    let RegionAnswer::Streams(streams) = cluster.ask("h1", &RegionQuery::Streams, None) else {
+    let Ok(internal::Reply::Streams(streams)) = cluster.ask("h1", &Query::Streams {}, None) else {
         panic!("no list")
     };
     assert_eq!(
@@ -324,7 +314,7 @@ fn a_host_reaches_only_the_records_of_its_grants() {
         voter: false,
         ..permissions(texts)
     };
-    cluster.commit(Command::SetPermissions {
+    cluster.commit(ControlOperation::SetPermissions {
         key,
         permissions: no_vote(&["write global/invoices"]),
     });
@@ -335,7 +325,7 @@ fn a_host_reaches_only_the_records_of_its_grants() {
     )));
     assert_eq!(
         cluster.change("h1", &write("orders", "h1"), None),
-        Ok(RegionResult::Refused(refusal("write global/orders")))
+        Ok(Err(refusal("write global/orders")))
     );
     // Voters may do everything.
     assert!(is_written(&cluster.change(
@@ -348,8 +338,8 @@ fn a_host_reaches_only_the_records_of_its_grants() {
 #[test]
 fn a_host_needs_no_grant_for_events_under_its_own_name() {
     let mut cluster = Cluster::new();
-    let is_denied = |result| matches!(result, Ok(RegionResult::Refused(RegionError::Denied(_))));
-    let configure = |config, is_new| RegionCommand::ConfigureStream {
+    let is_denied = |result| matches!(result, Ok(Err(Refusal::Denied(_))));
+    let configure = |config, is_new| Operation::ConfigureStream {
         stream: name("events"),
         config,
         is_new,
@@ -359,7 +349,7 @@ fn a_host_needs_no_grant_for_events_under_its_own_name() {
             .iter()
             .map(|text| NewRecord::new(Subject::new(text).expect("a valid subject"), "1".into()))
             .collect();
-        RegionCommand::Write {
+        Operation::Write {
             stream: name(stream),
             records,
             author: author.into(),
@@ -372,7 +362,7 @@ fn a_host_needs_no_grant_for_events_under_its_own_name() {
     );
     assert_eq!(
         cluster.change("h1", &configure(StreamConfig::events(), true), None),
-        Ok(RegionResult::Done)
+        Ok(Ok(internal::Reply::Done))
     );
     assert!(
         is_denied(cluster.change("h1", &configure(StreamConfig::events(), false), None)),
@@ -414,7 +404,7 @@ fn a_host_needs_no_grant_for_events_under_its_own_name() {
     );
     for node in ["h1", "v1"] {
         let refused = cluster.change(node, &append("events", &["H1.event.A"], node), None);
-        let Ok(RegionResult::Refused(RegionError::InvalidSubject { reason, .. })) = refused else {
+        let Ok(Err(Refusal::InvalidSubject { reason, .. })) = refused else {
             panic!("{refused:?}")
         };
         assert!(reason.ends_with("h1.event.A"), "{reason}");
@@ -433,7 +423,7 @@ fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
         right: None,
         grants: grants(&["write */invoices"]),
     };
-    cluster.commit(Command::CreateCredential { id, credential });
+    cluster.commit(ControlOperation::CreateCredential { id, credential });
     for node in ["v1", "v2", "v3", "h1"] {
         assert!(
             is_written(&cluster.change(node, &write("invoices", "shop"), Some(secret))),
@@ -443,9 +433,7 @@ fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
         assert!(
             matches!(
                 orders,
-                Ok(RegionResult::Refused(RegionError::Denied(
-                    AccessError::Credential { .. }
-                )))
+                Ok(Err(Refusal::Denied(AccessError::Credential { .. })))
             ),
             "{node}: {orders:?}"
         );
@@ -455,29 +443,29 @@ fn a_credential_has_the_same_grants_on_every_host_until_it_is_revoked() {
         Err(GroupOutcome::Invalid),
         "a forged author"
     );
-    cluster.commit(Command::RevokeCredential { id });
-    let unknown = RegionError::Denied(AccessError::UnknownCredential);
+    cluster.commit(ControlOperation::RevokeCredential { id });
+    let unknown = Refusal::Denied(AccessError::UnknownCredential);
     for node in ["v1", "v2", "v3", "h1"] {
         assert_eq!(
             cluster.change(node, &write("invoices", "shop"), Some(secret)),
-            Ok(RegionResult::Refused(unknown.clone())),
+            Ok(Err(unknown.clone())),
             "{node}"
         );
         assert_eq!(
             cluster.ask(
                 node,
-                &RegionQuery::Consumers {
+                &Query::Consumers {
                     stream: name("invoices")
                 },
                 Some(secret)
             ),
-            RegionAnswer::Refused(unknown.clone())
+            Err(unknown.clone())
         );
     }
 }
 
-fn lacks_right(result: &Result<RegionResult, GroupOutcome>) -> bool {
-    matches!(result, Ok(RegionResult::Refused(RegionError::Denied(_))))
+fn lacks_right(result: &Result<Response, GroupOutcome>) -> bool {
+    matches!(result, Ok(Err(Refusal::Denied(_))))
 }
 
 /// A credential that may append the subject `a` to `invoices`.
@@ -503,17 +491,17 @@ fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
             "append global/new",
         ])
     };
-    cluster.commit(Command::SetPermissions { key, permissions });
-    cluster.commit(Command::CreateCredential {
+    cluster.commit(ControlOperation::SetPermissions { key, permissions });
+    cluster.commit(ControlOperation::CreateCredential {
         id: SHOP,
         credential: appender("s3cret"),
     });
     let record =
         |subject| NewRecord::new(Subject::new(subject).expect("a valid subject"), "1".into());
     for (author, secret) in [("h1", None), ("shop", Some("s3cret"))] {
-        let append = |records, batch| RegionCommand::Write {
+        let append = |records: Vec<NewRecord>, batch| Operation::Write {
             stream: name("invoices"),
-            records,
+            records: records.into(),
             author: author.into(),
             batch,
         };
@@ -534,21 +522,21 @@ fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
             ),
             write("orders", author),
             write("kv", author),
-            RegionCommand::ConfigureStream {
+            Operation::ConfigureStream {
                 stream: name("invoices"),
                 config: StreamConfig::log(Some(SECOND)),
                 is_new: false,
             },
-            RegionCommand::ConfigureStream {
+            Operation::ConfigureStream {
                 stream: name("new"),
                 config: StreamConfig::log(None),
                 is_new: true,
             },
-            RegionCommand::DeleteConsumer {
+            Operation::DeleteConsumer {
                 stream: name("invoices"),
                 consumer: name("billing"),
             },
-            RegionCommand::DeleteStream {
+            Operation::DeleteStream {
                 stream: name("invoices"),
             },
         ] {
@@ -559,18 +547,18 @@ fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
         }
         let consumers = cluster.ask(
             "h1",
-            &RegionQuery::Consumers {
+            &Query::Consumers {
                 stream: name("invoices"),
             },
             secret,
         );
         assert!(
-            matches!(consumers, RegionAnswer::Refused(RegionError::Denied(_))),
+            matches!(consumers, Err(Refusal::Denied(_))),
             "{consumers:?}"
         );
         assert_eq!(
-            cluster.ask("h1", &RegionQuery::Streams, secret),
-            RegionAnswer::Streams(Vec::new())
+            cluster.ask("h1", &Query::Streams {}, secret),
+            Ok(internal::Reply::Streams(Vec::new()))
         );
     }
 }
@@ -624,7 +612,7 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
 #[test]
 fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_or_a_revocation() {
     let mut cluster = Cluster::new();
-    cluster.commit(Command::CreateCredential {
+    cluster.commit(ControlOperation::CreateCredential {
         id: SHOP,
         credential: appender("0"),
     });
@@ -651,7 +639,7 @@ fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_
         assert!(lacks_right(&cluster.deliver("a", stolen)), "{stolen}");
     }
     assert!(is_written(&cluster.deliver("a", "7")));
-    cluster.commit(Command::RevokeCredential { id: SHOP });
+    cluster.commit(ControlOperation::RevokeCredential { id: SHOP });
     assert!(lacks_right(&cluster.deliver("a", "7")));
 }
 
@@ -659,7 +647,7 @@ fn a_former_secret_delivers_only_queued_events_until_a_rotation_without_overlap_
 fn grants_on_one_region_open_no_other() {
     let mut cluster = Cluster::new();
     let eu = RegionName::new("eu").expect("a valid name");
-    cluster.commit(Command::CreateRegion {
+    cluster.commit(ControlOperation::CreateRegion {
         name: eu.clone(),
         voters: 1,
     });
@@ -681,7 +669,7 @@ fn grants_on_one_region_open_no_other() {
     let label = Label::new("shop").expect("a valid label");
     let hash = PresentedSecret::from(secret).hash();
     let on_global = grants(&["write global/*"]);
-    cluster.commit(Command::CreateCredential {
+    cluster.commit(ControlOperation::CreateCredential {
         id,
         credential: Credential {
             label: label.clone(),
@@ -692,7 +680,7 @@ fn grants_on_one_region_open_no_other() {
     });
     let set_grants = |cluster: &mut Cluster, host: &str, texts| {
         let key = cluster.net.nodes[host].keys.public();
-        cluster.commit(Command::SetPermissions {
+        cluster.commit(ControlOperation::SetPermissions {
             key,
             permissions: NodePermissions {
                 voter: false,
@@ -706,7 +694,7 @@ fn grants_on_one_region_open_no_other() {
     let view = cluster.net.machine("v1").view().expect("a member");
     let in_eu = view.cluster_state.region(&eu).expect("it exists").0;
 
-    let consumers = RegionQuery::Consumers { stream: name("kv") };
+    let consumers = Query::Consumers { stream: name("kv") };
     for host in hosts {
         cluster.region = GLOBAL;
         assert!(
@@ -720,13 +708,13 @@ fn grants_on_one_region_open_no_other() {
         cluster.region = in_eu;
         let needed = |text: &str| text.parse::<Grant>().expect("a valid grant");
         let of_host = |text| {
-            RegionError::Denied(AccessError::Host {
+            Refusal::Denied(AccessError::Host {
                 name: NodeName::new(host).expect("a valid name"),
                 needed: needed(text),
             })
         };
         let of_credential = |text| {
-            RegionError::Denied(AccessError::Credential {
+            Refusal::Denied(AccessError::Credential {
                 id,
                 label: label.clone(),
                 needed: needed(text),
@@ -734,23 +722,23 @@ fn grants_on_one_region_open_no_other() {
         };
         assert_eq!(
             cluster.change(host, &write("kv", host), None),
-            Ok(RegionResult::Refused(of_host("write eu/kv")))
+            Ok(Err(of_host("write eu/kv")))
         );
         assert_eq!(
             cluster.change(host, &write("kv", "shop"), Some(secret)),
-            Ok(RegionResult::Refused(of_credential("write eu/kv")))
+            Ok(Err(of_credential("write eu/kv")))
         );
         assert_eq!(
             cluster.ask(host, &consumers, None),
-            RegionAnswer::Refused(of_host("read eu/kv"))
+            Err(of_host("read eu/kv"))
         );
         assert_eq!(
             cluster.ask(host, &consumers, Some(secret)),
-            RegionAnswer::Refused(of_credential("read eu/kv"))
+            Err(of_credential("read eu/kv"))
         );
         assert_eq!(
-            cluster.ask(host, &RegionQuery::Streams, None),
-            RegionAnswer::Streams(Vec::new())
+            cluster.ask(host, &Query::Streams {}, None),
+            Ok(internal::Reply::Streams(Vec::new()))
         );
     }
     set_grants(&mut cluster, "h6", &["write eu/kv"]);
@@ -775,7 +763,7 @@ fn a_voter_that_does_not_answer_is_named() {
     cluster.net.propose(
         "v1",
         900,
-        Command::SetDrained {
+        ControlOperation::SetDrained {
             key: cluster.net.nodes["h1"].keys.public(),
             is_drained: true,
             reason: None,
@@ -783,7 +771,7 @@ fn a_voter_that_does_not_answer_is_named() {
     );
     cluster
         .net
-        .handle("v1", Input::ConfirmAtVoters { request, index });
+        .handle("v1", MachineInput::ConfirmAtVoters { request, index });
     cluster.net.run(2 * SECOND);
     assert!(
         !cluster.net.nodes["v1"].replies.contains_key(&request),

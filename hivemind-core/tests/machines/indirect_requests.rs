@@ -1,9 +1,10 @@
 //! A node cannot reach the leader, but reaches another voter, which passes its requests on.
 
 use hivemind_core::ids::{NodeId, RequestId};
-use hivemind_core::machine::{Input, RecoveryError, Reply};
+use hivemind_core::machine::{MachineInput, RecoveryError, Reply};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::network::{Network, NodeKind, seconds};
 
@@ -35,16 +36,16 @@ fn assert_served(net: &mut Network, name: &str, first_request: u64) {
     let node = net.node(name);
     net.handle(
         name,
-        Input::Read {
+        MachineInput::Read {
             request: RequestId(read),
         },
     );
     // The node is not restarting, so the command changes nothing.
-    net.propose(name, valid, Command::FinishRestart { node });
+    net.propose(name, valid, ControlOperation::FinishRestart { node });
     net.propose(
         name,
         invalid,
-        Command::RemoveVoter {
+        ControlOperation::RemoveVoter {
             node: NodeId::new(1, 999),
         },
     );

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 
 use super::network::{Network, NodeKind};
 
@@ -21,7 +21,7 @@ fn a_late_frame_does_not_run_timers() {
     let bytes = Bytes::from_static(b"no frame");
     net.handle(
         "v1",
-        Input::Received {
+        MachineInput::Received {
             peer,
             source,
             channel: Channel::Datagram,
@@ -34,6 +34,6 @@ fn a_late_frame_does_not_run_timers() {
         due,
         "more frames may wait, and must be read before the timers"
     );
-    net.handle("v1", Input::Timeout);
+    net.handle("v1", MachineInput::Timeout);
     assert!(net.machine("v1").poll_timeout() > due);
 }

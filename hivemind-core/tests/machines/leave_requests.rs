@@ -5,7 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::regions::GLOBAL;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::network::{Network, NodeKind};
@@ -29,7 +30,7 @@ fn the_first_node_can_leave_after_a_restart_without_other_members() {
     net.propose(
         "v1",
         5,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Requested,
         },
@@ -59,7 +60,7 @@ fn a_node_that_leaves_halts_and_gets_the_outcome() {
             net.run(Duration::from_secs(3));
         }
         let node = net.node(name);
-        net.propose(name, 5, Command::Leave { node, reason });
+        net.propose(name, 5, ControlOperation::Leave { node, reason });
         net.run(Duration::from_secs(20));
         assert_eq!(net.nodes[name].halted, Some(HaltReason::Left), "{name}");
         let outcome = net.outcome(name, 5);
@@ -93,7 +94,7 @@ fn the_region_global_keeps_its_majority_if_new_voters_leave_at_once() {
             net.propose(
                 "v1",
                 request,
-                Command::Leave {
+                ControlOperation::Leave {
                     node,
                     reason: LeaveReason::Requested,
                 },

@@ -1,12 +1,13 @@
 //! Sessions that a site has kept, although the cluster has released them during an outage.
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::Region;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::timing::Timing;
-use hivemind_records::later::{self, LaterCommand, MemberTie, Session, SessionCommand, SessionId};
+use hivemind_records::internal::{Operation, wire};
+use hivemind_records::later::{MemberTie, Session, SessionCommand, SessionId};
 
 use crate::network::{Network, NodeKind, seconds};
 use crate::regions::{HOSTS, cluster_of, commit, eu, region, voters};
@@ -51,13 +52,17 @@ fn after_release(net: Network) -> Network {
         Session::default(),
         Some(MemberTie::new(holder, state)),
     );
-    let command = later::encode(&LaterCommand::Session(create, "v1".into())).into();
+    let operation = Operation::Session {
+        command: create,
+        author: "v1".into(),
+        owner: None,
+    };
     net.handle(
         "v1",
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request: RequestId(1),
             group,
-            command,
+            command: wire::encode_operation(&operation).into(),
         },
     );
     net.run(seconds(2));

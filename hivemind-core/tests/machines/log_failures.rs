@@ -3,7 +3,7 @@
 use hivemind_core::ids::{GroupId, WriteId};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::GLOBAL;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
 use crate::damaged_copies::{VOTERS, assert_three_voters_have_copies, cluster, put};
@@ -34,12 +34,16 @@ fn a_region_starts_although_the_first_write_of_each_founder_has_failed() {
     let ids = VOTERS.map(|name| net.node(name));
     let name = RegionName::new("eu").expect("a valid name");
     fail_logs(&mut net, &VOTERS);
-    net.propose("v1", 2, Command::DeleteRegion { name: name.clone() });
+    net.propose(
+        "v1",
+        2,
+        ControlOperation::DeleteRegion { name: name.clone() },
+    );
     net.run(seconds(2));
     net.propose(
         "v1",
         3,
-        Command::CreateRegion {
+        ControlOperation::CreateRegion {
             name: name.clone(),
             voters: 3,
         },

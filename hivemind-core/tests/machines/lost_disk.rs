@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use hivemind_core::cluster_state::Scope;
 use hivemind_core::machine::Phase;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 
 use super::network::{Network, NodeKind, keys_of};
@@ -63,7 +64,7 @@ fn a_voter_that_was_started_from_an_old_copy_of_its_disk_gives_up_its_vote() {
     let key = keys_of("recovery").0;
     // Only v1 and v2 acknowledge the change.
     net.isolate("v3", true);
-    net.propose("v1", 1, Command::ReplaceRecoveryKey { key });
+    net.propose("v1", 1, ControlOperation::ReplaceRecoveryKey { key });
     net.run(Duration::from_secs(1));
     assert!(
         matches!(net.outcome("v1", 1), Some(Outcome::Committed { .. })),
@@ -136,7 +137,7 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
     net.propose(
         "v1",
         9,
-        Command::Leave {
+        ControlOperation::Leave {
             node: former,
             reason: LeaveReason::Requested,
         },

@@ -5,7 +5,7 @@ use hivemind_core::internal::{LogLoss, VoterChange, lose_entries_above};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::RecoveredRaftLog;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 
 use crate::damaged_copies::{
@@ -60,7 +60,7 @@ fn create_region(net: &mut Network, request: u64) -> bool {
     net.propose(
         "v1",
         request,
-        Command::CreateRegion {
+        ControlOperation::CreateRegion {
             name: name.clone(),
             voters: 1,
         },

@@ -3,14 +3,13 @@
 use hivemind_core::context::Report;
 use hivemind_core::frame::Frame;
 use hivemind_core::ids::{NodeId, RequestId};
-use hivemind_core::machine::{Input, Phase, Reply};
+use hivemind_core::machine::{MachineInput, Phase, Reply};
 use hivemind_core::message::{GroupOutcome, MembershipMessage, Message};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, StreamName, Subject,
-};
-use hivemind_core::wire::codec;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_records::internal::{Operation, wire};
 
 use super::network::{Network, NodeKind, seconds};
 
@@ -76,16 +75,16 @@ fn can_write(net: &mut Network, at: &str) -> bool {
         "1".into(),
     )];
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let command = codec::encode(&RegionCommand::Write {
+    let command = wire::encode_operation(&Operation::Write {
         stream,
-        records,
+        records: records.into(),
         author: at.into(),
         batch: None,
     })
     .into();
     net.handle(
         at,
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request,
             group: GLOBAL,
             command,
@@ -293,7 +292,7 @@ fn a_voter_that_moves_behind_nat_gives_up_its_vote_and_can_move_back() {
     net.restart_as("v3", NodeKind::Subscriber);
     net.run(seconds(90));
     assert!(is_behind_nat(&net));
-    net.propose("v1", 1, Command::AddVoter { node });
+    net.propose("v1", 1, ControlOperation::AddVoter { node });
     net.run(seconds(1));
     assert_eq!(
         net.outcome("v1", 1),

@@ -15,8 +15,8 @@ use hivemind_core::ids::{
 };
 use hivemind_core::keys::{Keys, hash};
 use hivemind_core::machine::{
-    ClusterBootstrap, Destination, Effect, HaltReason, Input, InputAnswer, Machine, MachineInput,
-    Phase, RecoveryError, Reply, Startup,
+    ClusterBootstrap, Destination, Effect, HaltReason, InputAnswer, Machine, MachineInput, Phase,
+    RecoveryError, Reply, Startup,
 };
 use hivemind_core::regions::Region;
 use hivemind_core::settings::Settings;
@@ -300,7 +300,7 @@ impl Network {
 
     /// Tells a node through which addresses to join.
     pub(crate) fn set_seeds(&mut self, name: &str, addresses: Vec<SocketAddr>) {
-        self.handle(name, Input::SeedsChanged { addresses });
+        self.handle(name, MachineInput::SeedsChanged { addresses });
     }
 
     fn add(&mut self, name: &str, node_kind: NodeKind, via: &[&str]) {
@@ -409,7 +409,7 @@ impl Network {
         let bytes = frame.bytes.clone();
         self.handle(
             &frame.to,
-            Input::Received {
+            MachineInput::Received {
                 peer,
                 source,
                 channel,
@@ -518,8 +518,8 @@ impl Network {
     }
 
     /// Gives a node an input, and carries out the effects.
-    pub(crate) fn handle(&mut self, name: &str, input: impl Into<MachineInput>) {
-        self.answer_to(name, input.into());
+    pub(crate) fn handle(&mut self, name: &str, input: MachineInput) {
+        self.answer_to(name, input);
     }
 
     /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node
@@ -784,7 +784,7 @@ impl Network {
                 self.handle_pending(event);
             } else if let Some((_, name)) = timeout {
                 woken += 1;
-                self.handle(&name, Input::Timeout);
+                self.handle(&name, MachineInput::Timeout);
             }
         }
         self.now = end;
@@ -813,7 +813,7 @@ impl Network {
                 self.connections.insert((to.clone(), peer), from);
                 self.handle(
                     &to,
-                    Input::Received {
+                    MachineInput::Received {
                         peer,
                         source,
                         channel,
@@ -843,24 +843,19 @@ impl Network {
         };
         self.handle(
             name,
-            Input::Publish {
+            MachineInput::Publish {
                 request: RequestId(request),
                 sections: vec![section],
             },
         );
     }
 
-    pub(crate) fn propose(
-        &mut self,
-        name: &str,
-        request: u64,
-        operation: impl Into<ControlOperation>,
-    ) {
+    pub(crate) fn propose(&mut self, name: &str, request: u64, operation: ControlOperation) {
         self.handle(
             name,
             MachineInput::Propose {
                 request: RequestId(request),
-                operation: operation.into(),
+                operation,
             },
         );
     }

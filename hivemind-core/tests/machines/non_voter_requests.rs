@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, RequestId};
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::view::Availability;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::network::{Network, NodeKind};
 
@@ -38,12 +39,16 @@ fn succeeds_without(dead: &str, time: Duration) {
     for request in 0..TRIES {
         net.handle(
             "web",
-            Input::Read {
+            MachineInput::Read {
                 request: RequestId(request),
             },
         );
         // The host is not restarting, so the command changes nothing.
-        net.propose("web", TRIES + request, Command::FinishRestart { node: web });
+        net.propose(
+            "web",
+            TRIES + request,
+            ControlOperation::FinishRestart { node: web },
+        );
     }
     net.run(time);
     let replies = &net.nodes["web"].replies;
@@ -87,7 +92,7 @@ fn a_command_that_needs_a_voter_is_refused_at_once_although_a_voter_is_silent() 
     // Some proposals go to v2 first, and are lost.
     net.cut_link("web", "v2", true);
     for request in 0..TRIES {
-        net.propose("web", request, Command::RemoveVoter { node: v3 });
+        net.propose("web", request, ControlOperation::RemoveVoter { node: v3 });
     }
     net.run(Duration::from_millis(700));
     let is_refused =
@@ -104,7 +109,7 @@ fn a_candidate_for_a_vote_does_not_take_one_refusal_for_that_of_all_attempts() {
     let v3 = net.node("v3");
     net.cut_link("spare", "v2", true);
     for request in 0..TRIES {
-        net.propose("spare", request, Command::RemoveVoter { node: v3 });
+        net.propose("spare", request, ControlOperation::RemoveVoter { node: v3 });
     }
     net.run(Duration::from_secs(10));
     let count = |outcome: Outcome| {
@@ -136,7 +141,7 @@ fn a_proposal_that_reached_two_voters_is_applied_once() {
     net.propose(
         "web",
         1,
-        Command::UpdateAddresses {
+        ControlOperation::UpdateAddresses {
             node: web,
             seq: 9,
             addresses: vec![net.nodes["web"].address],
@@ -169,7 +174,7 @@ fn a_voter_that_does_not_return_from_its_restart_is_not_served_any_more() {
     net.propose(
         "v3",
         1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node: v3,
             grace: Duration::from_secs(10),
         },

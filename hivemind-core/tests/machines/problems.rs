@@ -4,7 +4,7 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::internal::{
     Diagnosis, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, last_problem_list,
 };
-use hivemind_core::machine::{Input, MachineInput, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::problem::{Finding, MAX_PROBLEMS, ProblemKind};
 
 use super::network::{Network, NodeKind, seconds};
@@ -32,7 +32,7 @@ pub(crate) fn listed(
 ) -> (Vec<(String, ProblemKind)>, bool) {
     net.handle(
         at,
-        Input::ListProblems {
+        MachineInput::ListProblems {
             request: RequestId(request),
         },
     );
@@ -55,7 +55,7 @@ pub(crate) fn listed(
 /// One problem for each cause, as a node lists them.
 pub(crate) fn causes(net: &mut Network, at: &str) -> Vec<Diagnosis> {
     let request = RequestId(1_000 + net.nodes[at].replies.len() as u64);
-    net.handle(at, Input::ListProblems { request });
+    net.handle(at, MachineInput::ListProblems { request });
     while !net.nodes[at].replies.contains_key(&request) {
         net.run(seconds(1));
     }
@@ -198,7 +198,7 @@ fn every_node_lists_the_problems_of_all_members_until_they_end() {
     };
     net.handle(
         "h1",
-        Input::DriverFindings {
+        MachineInput::DriverFindings {
             findings: vec![finding],
         },
     );
@@ -210,7 +210,7 @@ fn every_node_lists_the_problems_of_all_members_until_they_end() {
             "{at}"
         );
     }
-    net.handle("h1", Input::DriverFindings { findings: vec![] });
+    net.handle("h1", MachineInput::DriverFindings { findings: vec![] });
     net.run(seconds(2));
     assert_eq!(listed(&mut net, "h2", 9), (vec![], true));
 }
@@ -231,7 +231,7 @@ fn many_problems_of_one_kind_hide_no_others_and_their_host_lists_them_all() {
     for (request, host) in [(1, "h1"), (2, "v1")] {
         net.handle(
             host,
-            Input::DriverFindings {
+            MachineInput::DriverFindings {
                 findings: findings.clone(),
             },
         );
@@ -274,7 +274,7 @@ fn a_restarted_voter_does_not_hide_the_problems_that_others_know() {
     };
     net.handle(
         "h1",
-        Input::DriverFindings {
+        MachineInput::DriverFindings {
             findings: vec![finding],
         },
     );
@@ -330,7 +330,7 @@ fn a_voter_that_is_cut_off_does_not_blame_the_others() {
     net.run(seconds(20));
     net.handle(
         "v3",
-        Input::ListProblems {
+        MachineInput::ListProblems {
             request: RequestId(1),
         },
     );
@@ -430,7 +430,7 @@ fn a_voter_lists_the_problems_of_a_host_that_it_cannot_reach() {
     let problem = ("h1".to_owned(), ProblemKind::Role);
     net.handle(
         "h1",
-        Input::DriverFindings {
+        MachineInput::DriverFindings {
             findings: vec![finding],
         },
     );
@@ -440,7 +440,7 @@ fn a_voter_lists_the_problems_of_a_host_that_it_cannot_reach() {
         let (problems, is_complete) = listed(&mut net, "v1", request);
         assert!(is_complete && problems.contains(&problem), "{problems:?}");
     }
-    net.handle("h1", Input::DriverFindings { findings: vec![] });
+    net.handle("h1", MachineInput::DriverFindings { findings: vec![] });
     net.run(seconds(2));
     assert!(!listed(&mut net, "v1", 3).0.contains(&problem));
 }

@@ -9,11 +9,10 @@ use hivemind_core::machine::{MachineInput, Reply, files_named_by};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionCommand, RegionQuery, Revision, StreamName,
-    Subject,
+    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionQuery, Revision, StreamName, Subject,
 };
 use hivemind_core::storage::{FileId, FileReader, Files as _};
-use hivemind_core::wire::codec;
+use hivemind_records::internal::{Operation, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -111,9 +110,9 @@ pub(crate) fn storage_problems(net: &Network, name: &str) -> Vec<String> {
 
 fn begin_put(net: &mut Network, request: RequestId, bytes: usize) {
     let key = Subject::new(&format!("request{}", request.0)).expect("a valid key");
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
-        records: vec![NewRecord::new(key, vec![1; bytes].into())],
+        records: [NewRecord::new(key, vec![1; bytes].into())].into(),
         author: "v1".into(),
         batch: None,
     };
@@ -122,7 +121,7 @@ fn begin_put(net: &mut Network, request: RequestId, bytes: usize) {
         MachineInput::ProposePatiently {
             request,
             group: GLOBAL,
-            command: codec::encode(&command).into(),
+            command: wire::encode_operation(&command).into(),
         },
     );
 }
@@ -325,6 +324,7 @@ fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
     }));
     let region = net.machine("v1").group_data::<Region>(GLOBAL).unwrap();
     let is_readable = |revision: &u64| {
+        // The trait `ReplicatedData` is released, so it takes a query in the released shape.
         let mut query = RegionQuery::Exact {
             stream: StreamName::new("kv").unwrap(),
             revisions: vec![Revision(*revision)],

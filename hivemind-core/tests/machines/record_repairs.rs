@@ -4,18 +4,15 @@ use std::time::Duration;
 
 use hivemind_core::groups::CopyState;
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{
-    GLOBAL, NewRecord, Region, RegionAnswer, RegionCommand, RegionQuery, RegionResult, Revision,
-    StreamName, Subject,
-};
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, Revision, StreamName, Subject};
 use hivemind_core::storage::Files as _;
-use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_records::RevisionSet;
-use hivemind_records::later::{self, LaterCommand, Step, Transaction, Value};
+use hivemind_records::internal::{self, Operation, Query, Refusal, wire};
+use hivemind_records::later::{Step, Transaction, Value};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -49,23 +46,31 @@ fn damage(net: &Network, name: &str, key: u8) {
     }
 }
 
-fn request(net: &mut Network, at: &str, input: impl FnOnce(RequestId) -> Input) -> Reply {
+fn request(net: &mut Network, at: &str, input: impl FnOnce(RequestId) -> MachineInput) -> Reply {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 40_000);
     net.handle(at, input(request));
     net.run(seconds(6));
     net.nodes[at].replies[&request].clone()
 }
 
-pub(crate) fn propose(net: &mut Network, command: Vec<u8>) -> GroupOutcome {
-    let reply = request(net, "v1", |request| Input::ProposeToGroup {
+pub(crate) fn propose(net: &mut Network, operation: &Operation) -> GroupOutcome {
+    let reply = request(net, "v1", |request| MachineInput::ProposeToGroup {
         request,
         group: GLOBAL,
-        command: command.into(),
+        command: wire::encode_operation(operation).into(),
     });
     let Reply::GroupOutcome(outcome) = reply else {
         panic!("{reply:?}")
     };
     outcome
+}
+
+/// The reply to an operation that the region has applied, and not refused.
+fn accepted(outcome: &GroupOutcome) -> Option<internal::Reply> {
+    let GroupOutcome::Applied { result, .. } = outcome else {
+        return None;
+    };
+    wire::decode_result(result)?.ok()
 }
 
 /// A transaction compares the new value with the old one, so each voter must read that.
@@ -78,42 +83,44 @@ fn overwrite(net: &mut Network, key: u8) {
     };
     let outcome = propose(
         net,
-        later::encode(&LaterCommand::Transact(transaction, "v1".into())),
+        &Operation::Transact {
+            transaction,
+            author: "v1".into(),
+        },
     );
     assert!(
-        matches!(&outcome, GroupOutcome::Applied { result, .. } if later::decode_outcome(result).is_some()),
+        matches!(accepted(&outcome), Some(internal::Reply::Transacted { .. })),
         "{outcome:?}"
     );
 }
 
-fn read(net: &mut Network, at: &str, key: u8) -> RegionAnswer {
-    let query = codec::encode(&RegionQuery::Exact {
+fn read(net: &mut Network, at: &str, key: u8) -> Result<internal::Reply, Refusal> {
+    let query = Query::Exact {
         stream: table(),
         revisions: vec![Revision(u64::from(key) + 1)],
-    })
-    .into();
-    let reply = request(net, at, |request| Input::QueryGroup {
+    };
+    let reply = request(net, at, |request| MachineInput::QueryGroup {
         request,
         group: GLOBAL,
-        query,
+        query: wire::encode_query(&query).into(),
         is_linearizable: true,
     });
     let Reply::GroupAnswer(Some(answer)) = reply else {
         panic!("{reply:?}")
     };
-    codec::decode::<_, 100_000>(&answer).expect("an answer")
+    wire::decode_answer(&query, &answer).expect("an answer")
 }
 
 fn give_up(net: &mut Network, key: u8) -> bool {
     let revisions = RevisionSet::from_iter([Revision(u64::from(key) + 1)]);
     let outcome = propose(
         net,
-        later::encode(&LaterCommand::GiveUpLost {
+        &Operation::GiveUpLost {
             stream: table(),
             revisions,
-        }),
+        },
     );
-    matches!(outcome, GroupOutcome::Applied { result, .. } if result == codec::encode(&RegionResult::Done))
+    accepted(&outcome) == Some(internal::Reply::Done)
 }
 
 pub(crate) fn assert_whole(net: &Network, voters: &[&str]) {
@@ -141,7 +148,7 @@ fn all_voters_are_damaged_and_one_read_makes_all_whole() {
         damage(&net, VOTERS[usize::from(key + 1) % 3], key);
     }
     assert!(
-        matches!(read(&mut net, "v2", 1), RegionAnswer::Records { records, .. } if records[0].body == vec![1; 20_000])
+        matches!(read(&mut net, "v2", 1), Ok(internal::Reply::Page(page)) if page.records[0].body == vec![1; 20_000])
     );
     assert_whole(&net, &VOTERS);
     assert!(records(&net, "v1") == expected && VOTERS.map(|name| net.node(name)) == ids);
@@ -162,16 +169,16 @@ fn a_voter_that_stalls_under_load_applies_each_earlier_write_once() {
         // Several entries in each tick keep one checkpoint for many ticks.
         for request in 0..60 {
             let records = vec![NewRecord::new(Subject::new("load").unwrap(), "x".into())];
-            let command = codec::encode(&RegionCommand::Write {
+            let command = wire::encode_operation(&Operation::Write {
                 stream: table(),
-                records,
+                records: records.into(),
                 author: "v1".into(),
                 batch: None,
             })
             .into();
             net.handle(
                 "v1",
-                Input::ProposeToGroup {
+                MachineInput::ProposeToGroup {
                     request: RequestId(50_000 + request),
                     group: GLOBAL,
                     command,
@@ -195,22 +202,22 @@ fn a_voter_skips_to_the_leaders_state_if_the_others_have_removed_the_record_that
         let key = Subject::new("k5").unwrap();
         propose(
             &mut net,
-            codec::encode(&RegionCommand::Renew {
+            &Operation::Renew {
                 stream: table(),
                 subject: key.clone(),
                 revision: Revision(6),
                 lifetime_ms: 900_000,
-            }),
+            },
         );
         damage(&net, damaged, 5);
         net.sent_frames = Some(Vec::new());
         let outcome = propose(
             &mut net,
-            later::encode(&LaterCommand::Purge {
+            &Operation::Purge {
                 stream: table(),
                 key,
                 author: "v1".into(),
-            }),
+            },
         );
         assert!(
             matches!(outcome, GroupOutcome::Applied { .. }),
@@ -239,9 +246,10 @@ fn a_region_goes_on_if_a_command_needs_a_record_that_no_voter_has() {
         voters.iter().for_each(|name| damage(&net, name, 5));
         overwrite(&mut net, 5);
         write(&mut net, 60..62);
-        assert!(
-            matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records())
-        );
+        assert!(matches!(
+            read(&mut net, "v1", 5),
+            Err(Refusal::LostRecords(_))
+        ));
         assert!(
             net.machine("v1")
                 .backup()
@@ -288,9 +296,10 @@ fn a_record_is_not_given_up_while_a_voter_is_down_and_returns_with_it() {
     ["v1", "v2"].iter().for_each(|name| damage(&net, name, 5));
     verify(&net, "v1");
     net.run(seconds(12));
-    assert!(
-        matches!(read(&mut net, "v1", 5), RegionAnswer::Refused(error) if error.is_about_lost_records())
-    );
+    assert!(matches!(
+        read(&mut net, "v1", 5),
+        Err(Refusal::LostRecords(_))
+    ));
     assert!(!give_up(&mut net, 5));
     net.restart("v3");
     net.run(seconds(10));
@@ -311,7 +320,10 @@ fn a_region_that_stalls_without_a_dead_voter_continues_when_that_is_evicted() {
     assert_eq!(
         propose(
             &mut net,
-            later::encode(&LaterCommand::Transact(transaction, "v1".into()))
+            &Operation::Transact {
+                transaction,
+                author: "v1".into()
+            }
         ),
         GroupOutcome::Unknown
     );
@@ -324,7 +336,7 @@ fn a_region_that_stalls_without_a_dead_voter_continues_when_that_is_evicted() {
     commit(
         &mut net,
         "v1",
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },
@@ -349,11 +361,11 @@ fn a_returning_voter_fetches_only_what_it_has_missed() {
     }
     propose(
         &mut net,
-        later::encode(&LaterCommand::Purge {
+        &Operation::Purge {
             stream: table(),
             key: Subject::new("large").unwrap(),
             author: "v1".into(),
-        }),
+        },
     );
     write(&mut net, 60..70);
     net.run(seconds(60));
@@ -384,10 +396,14 @@ fn a_stalled_voter_is_behind_and_keeps_its_vote() {
         steps: vec![("k5".into(), Step::Set(Value::default(), None))],
         returns_keys: false,
     };
-    let command = later::encode(&LaterCommand::Transact(transaction, "v1".into())).into();
+    let command = wire::encode_operation(&Operation::Transact {
+        transaction,
+        author: "v1".into(),
+    })
+    .into();
     net.handle(
         "v1",
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request: RequestId(50_000),
             group: GLOBAL,
             command,

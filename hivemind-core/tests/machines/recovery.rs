@@ -6,11 +6,12 @@ use hivemind_core::context::Report;
 use hivemind_core::frame::{Frame, Header};
 use hivemind_core::ids::{PublicKey, RequestId};
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{Input, Phase, RecoveryError, Reply};
+use hivemind_core::machine::{MachineInput, Phase, RecoveryError, Reply};
 use hivemind_core::message::{AdmissionMessage, EventsMessage, Message, ResumeResponse};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{Label, NodePermissions};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::recovery::SignedRecovery;
 
 use crate::network::{CapturedFrame, Network, NodeKind, keys_of, seconds};
@@ -76,7 +77,7 @@ pub(crate) fn follow(
 ) -> Result<(), RecoveryError> {
     net.handle(
         name,
-        Input::Recover {
+        MachineInput::Recover {
             request: RequestId(REQUEST),
             recovery: Box::new(signed.clone()),
         },
@@ -100,7 +101,7 @@ pub(crate) fn assert_healthy(net: &mut Network, names: &[&str], request: u64) {
     net.propose(
         names[0],
         request,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: seconds(1),
         },
@@ -194,7 +195,7 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
         net.propose(
             "v2",
             1,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: seconds(600),
             },
@@ -202,7 +203,7 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
         net.propose(
             "v2",
             2,
-            Command::SetDrained {
+            ControlOperation::SetDrained {
                 key: keys_of("h2").public(),
                 is_drained: true,
                 reason: None,
@@ -248,7 +249,7 @@ fn a_majority_that_was_only_cut_off_follows_and_reports_what_it_discards() {
         net.restart("v2");
         net.run(seconds(10));
         assert_eq!(notice(&net, "v2").as_ref(), Some(&discarded));
-        net.propose("v1", 3, Command::AcknowledgeRecovery);
+        net.propose("v1", 3, ControlOperation::AcknowledgeRecovery);
         net.run(seconds(3));
         assert_eq!(
             ["v1", "v2", "v3"].map(|name| notice(&net, name)),
@@ -276,7 +277,7 @@ pub(crate) fn create_token(net: &mut Network, name: &str, request: u64, label: &
     net.propose(
         name,
         request,
-        Command::CreateToken {
+        ControlOperation::CreateToken {
             id,
             label,
             permissions: NodePermissions::default(),
@@ -297,7 +298,7 @@ fn a_former_voter_does_not_recover_the_cluster_with_its_old_data() {
     net.start("v4", NodeKind::Voter, &["v1"]);
     net.run(seconds(3));
     let former = net.node("v3");
-    net.propose("v1", 1, Command::RemoveVoter { node: former });
+    net.propose("v1", 1, ControlOperation::RemoveVoter { node: former });
     net.run(seconds(10));
     assert!(net.machine("v1").view().is_some_and(
         |view| !view.cluster_state.is_voter(former) && view.cluster_state.is_member(former)
@@ -330,7 +331,7 @@ fn a_discarded_removal_of_a_voter_is_listed() {
     cut(&mut net, true);
     net.run(seconds(30));
     let node = net.node("v3");
-    net.propose("v2", 1, Command::RemoveVoter { node });
+    net.propose("v2", 1, ControlOperation::RemoveVoter { node });
     net.run(seconds(10));
     assert!(
         !net.machine("v2")
@@ -398,7 +399,7 @@ fn a_host_that_lost_its_cache_verifies_a_recovery_with_the_latest_key() {
     net.propose(
         "v1",
         1,
-        Command::ReplaceRecoveryKey {
+        ControlOperation::ReplaceRecoveryKey {
             key: keys_of("later").public(),
         },
     );
@@ -470,7 +471,7 @@ fn a_crash_at_any_time_during_a_recovery_leaves_a_usable_voter() {
         );
         net.handle(
             "v1",
-            Input::Recover {
+            MachineInput::Recover {
                 request: RequestId(REQUEST),
                 recovery: Box::new(recovery),
             },
@@ -516,7 +517,7 @@ fn if_two_voters_are_recovered_at_once_all_members_follow_the_later_one() {
         net.propose(
             "v1",
             request,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: seconds(1),
             },
@@ -571,7 +572,7 @@ fn a_join_request_of_the_former_generation_does_not_stop_a_host_that_is_a_member
     for name in ["h1", "h2"] {
         net.handle(
             name,
-            Input::Recover {
+            MachineInput::Recover {
                 request: RequestId(REQUEST),
                 recovery: Box::new(signed.clone()),
             },
@@ -690,7 +691,7 @@ fn a_recovered_voter_that_was_lost_too_does_not_take_the_cluster_when_it_returns
     net.propose(
         "v1",
         1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: seconds(1),
         },
@@ -772,7 +773,7 @@ fn a_voter_that_follows_another_one_while_it_writes_its_own_recovery_gives_that_
     let other = recover(&mut net, "v1", Some("recovery")).expect("it hears no other voter");
     net.handle(
         "v2",
-        Input::Recover {
+        MachineInput::Recover {
             request: RequestId(1),
             recovery: Box::new(own),
         },

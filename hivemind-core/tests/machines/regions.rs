@@ -1,22 +1,20 @@
 //! Regions that operators create: their voters fail, leave, and return.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionAnswer, RegionCommand, RegionQuery,
-    RegionResult, Revision, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, Revision, StreamName, Subject, SubjectFilter,
 };
-use hivemind_core::wire::codec;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
+use hivemind_records::internal::{self, Operation, Query, wire};
 
 use crate::backup::{backup, restore};
 use crate::content::{Content, KeySet, for_each_content};
@@ -52,14 +50,10 @@ pub(crate) fn cluster_of(mut net: Network, hosts: &[&str]) -> Network {
     net
 }
 
-/// Proposes a command, and returns its outcome.
-pub(crate) fn propose(
-    net: &mut Network,
-    at: &str,
-    command: impl Into<ControlOperation>,
-) -> Outcome {
+/// Proposes an operation, and returns its outcome.
+pub(crate) fn propose(net: &mut Network, at: &str, operation: ControlOperation) -> Outcome {
     let request = RequestId(net.nodes[at].replies.len() as u64 + 10_000);
-    net.propose(at, request.0, command);
+    net.propose(at, request.0, operation);
     net.run(seconds(7));
     match net.nodes[at].replies.get(&request) {
         Some(Reply::Proposed(outcome)) => outcome.clone(),
@@ -67,8 +61,8 @@ pub(crate) fn propose(
     }
 }
 
-pub(crate) fn commit(net: &mut Network, at: &str, command: impl Into<ControlOperation>) {
-    let outcome = propose(net, at, command);
+pub(crate) fn commit(net: &mut Network, at: &str, operation: ControlOperation) {
+    let outcome = propose(net, at, operation);
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
@@ -114,28 +108,27 @@ pub(crate) fn put_within(
 ) -> bool {
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body);
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let author = Arc::from(at);
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream,
-        records: vec![record],
-        author,
+        records: [record].into(),
+        author: at.into(),
         batch: None,
     };
     let request = RequestId(net.nodes[at].replies.len() as u64 + 20_000);
     net.handle(
         at,
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request,
             group,
-            command: codec::encode(&command).into(),
+            command: wire::encode_operation(&command).into(),
         },
     );
     net.run(time);
     match net.nodes[at].replies.get(&request) {
         Some(Reply::GroupOutcome(GroupOutcome::Applied { result, .. })) => {
             matches!(
-                codec::decode::<RegionResult, 1_000>(result),
-                Ok(RegionResult::Written { .. })
+                wire::decode_result(result),
+                Some(Ok(internal::Reply::Written(_)))
             )
         }
         Some(Reply::GroupOutcome(_)) => false,
@@ -147,17 +140,17 @@ pub(crate) fn put_within(
 fn ask(
     net: &mut Network,
     at: &str,
-    query: &RegionQuery,
+    query: &Query,
     is_linearizable: bool,
-) -> Option<RegionAnswer> {
+) -> Option<Result<internal::Reply, internal::Refusal>> {
     let (group, _) = region(net, at)?;
     let request = RequestId(net.nodes[at].replies.len() as u64 + 30_000);
     net.handle(
         at,
-        Input::QueryGroup {
+        MachineInput::QueryGroup {
             request,
             group,
-            query: codec::encode(query).into(),
+            query: wire::encode_query(query).into(),
             is_linearizable,
         },
     );
@@ -165,12 +158,12 @@ fn ask(
     let Some(Reply::GroupAnswer(answer)) = net.nodes[at].replies.get(&request) else {
         panic!("no reply")
     };
-    Some(codec::decode::<RegionAnswer, 100_000>(answer.as_ref()?).expect("answers decode"))
+    Some(wire::decode_answer(query, answer.as_ref()?).expect("answers decode"))
 }
 
-fn all_keys() -> RegionQuery {
+fn all_keys() -> Query {
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    RegionQuery::Newest {
+    Query::Newest {
         stream,
         filter: SubjectFilter::all(),
         prefix: String::new(),
@@ -190,8 +183,8 @@ fn read_keys(net: &mut Network, at: &str, is_linearizable: bool) -> Option<Vec<S
         return KeySet::keys(net, at, group, is_linearizable);
     }
     match ask(net, at, &all_keys(), is_linearizable)? {
-        RegionAnswer::Records { records, .. } => Some(
-            records
+        Ok(internal::Reply::Page(page)) => Some(
+            page.records
                 .iter()
                 .map(|record| record.subject.to_string())
                 .collect(),
@@ -541,7 +534,7 @@ fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
     let answer = ask(
         &mut net,
         "v2",
-        &RegionQuery::Records {
+        &Query::Records {
             stream,
             filter,
             from,
@@ -551,7 +544,7 @@ fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
         true,
     );
     assert!(
-        matches!(&answer, Some(RegionAnswer::Records { records, has_gap: true, .. }) if records.len() == 1),
+        matches!(&answer, Some(Ok(internal::Reply::Page(page))) if page.has_gap && page.records.len() == 1),
         "{answer:?}"
     );
 }
@@ -692,7 +685,7 @@ fn without_a_majority_a_write_is_refused_at_once() {
     for at in ["v1", "r1"] {
         net.handle(
             at,
-            Input::ProposeToGroup {
+            MachineInput::ProposeToGroup {
                 request: RequestId(20_000),
                 group: GLOBAL,
                 command: Vec::new().into(),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hivemind_core::machine::Phase;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 
 use super::network::{Network, NodeKind};
@@ -26,7 +26,7 @@ fn a_removed_voter_does_not_campaign_after_a_restart() {
             .get(&node),
         Some(&VotingStatus::Voter)
     );
-    net.propose("v1", 5, Command::RemoveVoter { node });
+    net.propose("v1", 5, ControlOperation::RemoveVoter { node });
     net.run(Duration::from_secs(5));
     assert_eq!(
         net.machine("v3")

@@ -1,13 +1,11 @@
 //! A client repeats a write whose answer was lost, when the region has no room for new records.
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::{Input, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::{Finding, ProblemKind};
-use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, RegionResult, StreamName, Subject,
-};
-use hivemind_core::wire::codec;
+use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
+use hivemind_records::internal::{self, Operation, Refusal, Written, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 
@@ -33,7 +31,7 @@ pub(crate) fn set_disk_full(net: &mut Network, name: &str, is_full: bool) {
     };
     net.handle(
         name,
-        Input::DriverFindings {
+        MachineInput::DriverFindings {
             findings: if is_full { vec![finding] } else { Vec::new() },
         },
     );
@@ -46,27 +44,30 @@ fn write(net: &mut Network, request: u64, batch: u128) {
         vec![0; 2_000].into(),
     );
     let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream,
-        records: vec![record],
+        records: [record].into(),
         author: LEADER.into(),
         batch: Some(batch),
     };
     net.handle(
         LEADER,
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request: RequestId(request),
             group: GLOBAL,
-            command: codec::encode(&command).into(),
+            command: wire::encode_operation(&command).into(),
         },
     );
 }
 
-fn outcome(net: &mut Network, request: u64) -> Result<RegionResult, GroupOutcome> {
+fn outcome(
+    net: &mut Network,
+    request: u64,
+) -> Result<Result<internal::Reply, Refusal>, GroupOutcome> {
     net.run(seconds(1));
     match &net.nodes[LEADER].replies[&RequestId(request)] {
         Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
-            Ok(codec::decode::<_, 1_000>(result).expect("results decode"))
+            Ok(wire::decode_result(result).expect("results decode"))
         }
         Reply::GroupOutcome(refusal) => Err(refusal.clone()),
         other => panic!("{other:?}"),
@@ -79,7 +80,10 @@ fn a_full_region_answers_a_repeated_write_like_the_first_one() {
     write(&mut net, 1, 7);
     let first = outcome(&mut net, 1);
     assert!(
-        matches!(first, Ok(RegionResult::Written { written: 1, .. })),
+        matches!(
+            first,
+            Ok(Ok(internal::Reply::Written(Written { count: 1, .. })))
+        ),
         "{first:?}"
     );
     write(&mut net, 2, 7);
@@ -105,7 +109,10 @@ fn a_leader_with_a_full_disk_recognizes_a_write_before_and_after_it_is_applied()
     write(&mut net, 2, 7);
     let first = outcome(&mut net, 1);
     assert!(
-        matches!(first, Ok(RegionResult::Written { written: 1, .. })),
+        matches!(
+            first,
+            Ok(Ok(internal::Reply::Written(Written { count: 1, .. })))
+        ),
         "{first:?}"
     );
     assert_eq!(outcome(&mut net, 2), first);

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::network::{Network, NodeKind, seconds};
 
@@ -22,7 +23,7 @@ fn an_announced_restart_ends_even_if_it_is_committed_after_the_return() {
     net.propose(
         "v1",
         1,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: seconds(60),
         },
@@ -49,7 +50,7 @@ fn an_announced_restart_ends_even_if_it_is_committed_after_the_return() {
     net.propose(
         "v1",
         2,
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: seconds(60),
         },
@@ -75,7 +76,7 @@ fn a_running_node_ends_an_announcement_that_it_did_not_make() {
         net.propose(
             by,
             1,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: seconds(60),
             },

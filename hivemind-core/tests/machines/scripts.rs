@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::Input;
+use hivemind_core::machine::MachineInput;
 use hivemind_core::wire::access::AdmissionPolicy;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::enrollment::{create_token, enroll};
@@ -40,7 +40,7 @@ impl Script {
             ["evict", name, "through", by] => self.leave(name, by, LeaveReason::Evicted),
             ["leave", name] => self.leave(name, name, LeaveReason::Requested),
             ["restarting", name] => {
-                let command = Command::AnnounceRestart {
+                let command = ControlOperation::AnnounceRestart {
                     node: self.net.node(name),
                     grace: Duration::from_secs(30),
                 };
@@ -59,7 +59,7 @@ impl Script {
             }
             ["read", name] => self.net.handle(
                 name,
-                Input::Read {
+                MachineInput::Read {
                     request: RequestId(self.requests),
                 },
             ),
@@ -79,7 +79,7 @@ impl Script {
     fn leave(&mut self, name: &str, by: &str, reason: LeaveReason) {
         let node = self.net.node(name);
         self.net
-            .propose(by, self.requests, Command::Leave { node, reason });
+            .propose(by, self.requests, ControlOperation::Leave { node, reason });
     }
 
     fn status(&self, name: &str) -> String {

@@ -6,10 +6,9 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, ReadStart, RegionAnswer, RegionQuery, Revision, StreamName,
-    SubjectFilter,
+    DEFAULT_TABLE, GLOBAL, ReadStart, Revision, StreamName, SubjectFilter,
 };
-use hivemind_core::wire::codec;
+use hivemind_records::internal::{self, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, keys_of, seconds};
@@ -42,16 +41,18 @@ impl Reader {
         reader
     }
 
-    fn ask(&mut self) {
-        let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let filter = SubjectFilter::new("orders").expect("a valid filter");
-        let query = codec::encode(&RegionQuery::Records {
-            stream,
-            filter,
+    fn query(&self) -> Query {
+        Query::Records {
+            stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
+            filter: SubjectFilter::new("orders").expect("a valid filter"),
             from: ReadStart::After(self.position),
             limit: 10,
             wait: true,
-        });
+        }
+    }
+
+    fn ask(&mut self) {
+        let query = wire::encode_query(&self.query());
         self.request.0 += 1;
         self.net.handle(
             HOST,
@@ -74,14 +75,13 @@ impl Reader {
                 continue;
             };
             if let Some(answer) = answer {
-                let Ok(RegionAnswer::Records {
-                    records, through, ..
-                }) = codec::decode::<_, 10_000>(answer)
+                let Some(Ok(internal::Reply::Page(page))) =
+                    wire::decode_answer(&self.query(), answer)
                 else {
                     panic!("{answer:?}")
                 };
-                changes += records.len();
-                self.position = through;
+                changes += page.records.len();
+                self.position = page.through;
             }
             self.ask();
         }

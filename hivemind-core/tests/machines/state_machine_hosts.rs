@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::keys::Keys as _;
-use hivemind_core::machine::{Input, MachineInput, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::wire::command::Outcome;
@@ -191,7 +191,7 @@ fn a_state_machine_that_is_added_later_is_a_problem_until_it_is_created() {
     let request = RequestId(1);
     net.handle(
         "r1",
-        Input::ProposeToGroup {
+        MachineInput::ProposeToGroup {
             request,
             group: KeySet::group(),
             command: b"early".to_vec().into(),
@@ -276,7 +276,7 @@ fn each_command_during_the_adoption_is_applied_once() {
     for number in 0..COMMANDS {
         net.handle(
             "p2",
-            Input::ProposeToGroup {
+            MachineInput::ProposeToGroup {
                 request: RequestId(number),
                 group: KeySet::group(),
                 command: b"b".to_vec().into(),

@@ -8,10 +8,10 @@ use hivemind_core::error::UnknownData;
 use hivemind_core::frame::{Channel, Frame};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
-use hivemind_core::machine::{HaltReason, Input, Phase};
+use hivemind_core::machine::{HaltReason, MachineInput, Phase};
 use hivemind_core::message::{EventBatch, EventsMessage, Message};
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, LogEvent, VotingStatus};
 use protobuf::Message as _;
 use raft::eraftpb::Snapshot;
@@ -54,17 +54,18 @@ fn restart(net: &mut Network, name: &str) -> Option<HaltReason> {
     net.kill(name);
     net.restart(name);
     net.run(seconds(2));
-    net.nodes[name]
-        .halted
-        .clone()
-        .filter(|_| net.phase(name).is_none())
+    // A node that runs again may still have the reason of an earlier halt.
+    if net.phase(name).is_some() {
+        return None;
+    }
+    net.nodes[name].halted.clone()
 }
 
 #[test]
 fn a_voter_stops_at_an_unknown_command_and_continues_after_an_upgrade() {
     let mut net = cluster();
     let node = net.node("v3");
-    let command = Command::RevokeToken {
+    let command = ControlOperation::RevokeToken {
         id: PublicKey([0xAB; 32]),
     };
     let known = codec::encode(&command);
@@ -195,7 +196,7 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
     let bytes = Frame { header, message }.encode();
     net.handle(
         "h1",
-        Input::Received {
+        MachineInput::Received {
             peer,
             source,
             channel: Channel::Ordered,

@@ -7,8 +7,8 @@ use std::time::Duration;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{MachineInput, Reply, Task, Workers};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{GLOBAL, RegionCommand, RegionQuery, StreamConfig, StreamName};
-use hivemind_core::wire::codec;
+use hivemind_core::regions::{GLOBAL, StreamConfig, StreamName};
+use hivemind_records::internal::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -91,7 +91,7 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
     for _ in 0..ROUNDS {
         idle += run_round(&mut net);
 
-        let command = RegionCommand::ConfigureStream {
+        let command = Operation::ConfigureStream {
             stream: StreamName::new("log").unwrap(),
             config: StreamConfig::log(None),
             is_new: false,
@@ -101,7 +101,7 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
             MachineInput::ProposePatiently {
                 request,
                 group: GLOBAL,
-                command: codec::encode(&command).into(),
+                command: wire::encode_operation(&command).into(),
             },
         );
         with_writes += run_round(&mut net);
@@ -110,7 +110,7 @@ fn a_tick_and_a_write_cost_each_voter_one_task_and_a_read_only_one_voter() {
             Some((_, Reply::GroupOutcome(GroupOutcome::Applied { .. })))
         ));
 
-        let query = codec::encode(&RegionQuery::Streams).into();
+        let query = wire::encode_query(&Query::Streams {}).into();
         net.handle(
             VOTERS[0],
             MachineInput::QueryGroup {

@@ -6,12 +6,10 @@ use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{
-    GLOBAL, NewRecord, Region, RegionCommand, StreamConfig, StreamName, Subject,
-};
+use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamConfig, StreamName, Subject};
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::codec;
-use hivemind_records::later::{self, LaterCommand, RequestKey, Sender};
+use hivemind_records::internal::{Operation, wire};
+use hivemind_records::later::{RequestKey, Sender};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -35,25 +33,25 @@ fn log() -> StreamName {
     StreamName::new("log").expect("a valid name")
 }
 
-fn propose(net: &mut Network, request: u64, command: &RegionCommand) {
+fn propose(net: &mut Network, request: u64, command: &Operation) {
     net.handle(
         HOST,
         MachineInput::ProposePatiently {
             request: RequestId(request),
             group: GLOBAL,
-            command: codec::encode(command).into(),
+            command: wire::encode_operation(command).into(),
         },
     );
 }
 
-fn append(number: u64) -> RegionCommand {
+fn append(number: u64) -> Operation {
     let record = NewRecord::new(
         Subject::new(&format!("a.{}", number % 1_000)).expect("a valid subject"),
         vec![7; 256].into(),
     );
-    RegionCommand::Write {
+    Operation::Write {
         stream: log(),
-        records: vec![record],
+        records: [record].into(),
         author: HOST.into(),
         batch: None,
     }
@@ -78,7 +76,7 @@ fn measure() -> Costs {
     propose(
         &mut net,
         APPENDS,
-        &RegionCommand::ConfigureStream {
+        &Operation::ConfigureStream {
             stream: log(),
             config: StreamConfig::log(None),
             is_new: true,
@@ -119,7 +117,7 @@ fn measure() -> Costs {
 /// An append as the HTTP server sends it for a request with an `Idempotency-Key`.
 fn append_with_key(number: u64) -> Vec<u8> {
     let key = RequestKey::new(Sender::Anyone, &[&number.to_be_bytes()]);
-    let RegionCommand::Write {
+    let Operation::Write {
         stream,
         records,
         author,
@@ -128,28 +126,28 @@ fn append_with_key(number: u64) -> Vec<u8> {
     else {
         panic!("not a write")
     };
-    let command = codec::encode(&RegionCommand::Write {
+    let write = Operation::Write {
         stream,
         records,
         author,
         batch: Some(key.digest()),
-    });
-    later::encode(&LaterCommand::Once {
+    };
+    wire::encode_operation(&Operation::Once {
         step: key.first_step(0),
         answer: None,
-        command: command.into(),
+        operation: Box::new(write),
     })
 }
 
 /// The allocations of one copy, which keeps a clone as its checkpoint.
 fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
     let mut region = Region::new();
-    let create = RegionCommand::ConfigureStream {
+    let create = Operation::ConfigureStream {
         stream: log(),
         config: StreamConfig::log(None),
         is_new: true,
     };
-    region.apply(&codec::encode(&create), Timestamp(1));
+    region.apply(&wire::encode_operation(&create), Timestamp(1));
     let commands: Vec<Vec<u8>> = (0..APPENDS).map(command_of).collect();
     let counted = allocation_counter::measure(|| {
         for round in commands.chunks(CALLERS) {
@@ -166,7 +164,7 @@ fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
 #[test]
 fn an_idempotency_key_adds_few_allocations_to_a_write() {
     let added = allocations_to_apply(append_with_key)
-        - allocations_to_apply(|number| codec::encode(&append(number)));
+        - allocations_to_apply(|number| wire::encode_operation(&append(number)));
     assert!(added <= 7 * APPENDS, "{added} for {APPENDS} appends");
 }
 

@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::internal::{is_ready_to_stop, overdue_leaders};
-use hivemind_core::machine::{Input, MachineInput, Reply};
+use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, RegionCommand, RegionQuery, StreamConfig,
-    StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, StreamConfig, StreamName, Subject, SubjectFilter,
 };
-use hivemind_core::wire::codec;
+use hivemind_records::internal::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, SYNC, keys_of, seconds};
@@ -42,7 +41,7 @@ impl Callers {
         };
         callers.propose(
             LEADER,
-            &RegionCommand::ConfigureStream {
+            &Operation::ConfigureStream {
                 stream: name(LOG),
                 config: StreamConfig::log(None),
                 is_new: true,
@@ -65,14 +64,14 @@ impl Callers {
         RequestId(self.last_request)
     }
 
-    fn propose(&mut self, at: &str, command: &RegionCommand) -> RequestId {
+    fn propose(&mut self, at: &str, command: &Operation) -> RequestId {
         let request = self.next_request();
         self.net.handle(
             at,
-            Input::ProposeToGroup {
+            MachineInput::ProposeToGroup {
                 request,
                 group: GLOBAL,
-                command: codec::encode(command).into(),
+                command: wire::encode_operation(command).into(),
             },
         );
         request
@@ -85,9 +84,9 @@ impl Callers {
         )];
         self.propose(
             at,
-            &RegionCommand::Write {
+            &Operation::Write {
                 stream: name(stream),
-                records,
+                records: records.into(),
                 author: at.into(),
                 batch: None,
             },
@@ -96,7 +95,7 @@ impl Callers {
 
     fn start_read(&mut self, at: &str, stream: &str, wait: bool) -> RequestId {
         let request = self.next_request();
-        let query = RegionQuery::Records {
+        let query = Query::Records {
             stream: name(stream),
             filter: SubjectFilter::all(),
             from: ReadStart::Newest,
@@ -105,10 +104,10 @@ impl Callers {
         };
         self.net.handle(
             at,
-            Input::QueryGroup {
+            MachineInput::QueryGroup {
                 request,
                 group: GLOBAL,
-                query: codec::encode(&query).into(),
+                query: wire::encode_query(&query).into(),
                 is_linearizable: false,
             },
         );
@@ -229,9 +228,9 @@ fn followers_apply_a_large_write_before_the_next_round() {
         )];
         let request = callers.propose(
             LEADER,
-            &RegionCommand::Write {
+            &Operation::Write {
                 stream: name(LOG),
-                records,
+                records: records.into(),
                 author: LEADER.into(),
                 batch: None,
             },
@@ -275,7 +274,7 @@ fn a_change_that_the_leader_has_not_foreseen_reaches_a_watcher_one_sync_later() 
     let mut callers = Callers::new();
     let watch = callers.start_read("v3", LOG, true);
     callers.outlast_readers();
-    callers.propose(LEADER, &RegionCommand::DeleteStream { stream: name(LOG) });
+    callers.propose(LEADER, &Operation::DeleteStream { stream: name(LOG) });
     assert!(callers.await_reply("v3", watch) <= ROUND + HOP + SYNC);
 }
 

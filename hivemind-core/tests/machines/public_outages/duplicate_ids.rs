@@ -10,9 +10,9 @@
 use std::net::SocketAddr;
 
 use hivemind_core::ids::{NodeId, RequestId};
-use hivemind_core::machine::{HaltReason, Input, Phase, Reply};
+use hivemind_core::machine::{HaltReason, MachineInput, Phase, Reply};
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::super::network::{Network, NodeKind};
@@ -100,7 +100,7 @@ fn the_counter_of_ids_survives_snapshots_new_voters_and_restarts() {
         net.propose(
             "v1",
             100 + round,
-            Command::Leave {
+            ControlOperation::Leave {
                 node,
                 reason: LeaveReason::Requested,
             },
@@ -174,7 +174,7 @@ fn a_copy_of_a_running_node_halts_and_the_original_keeps_its_id_address_and_conf
     );
     net.handle(
         "v1",
-        Input::ListProblems {
+        MachineInput::ListProblems {
             request: RequestId(11),
         },
     );

@@ -10,7 +10,8 @@
 //! does not change, and proposals are committed.
 
 use hivemind_core::ids::NodeId;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::super::network::{Network, NodeKind};
 use super::{VOTERS, cluster, seconds};
@@ -71,7 +72,11 @@ fn works_with_cut_links(cut: impl Fn(&str, [&str; 2]) -> Vec<(String, String)>) 
     for second in 0..BROKEN_S {
         let request = 100 + second;
         let grace = std::time::Duration::from_millis(1);
-        net.propose("h1", request, Command::AnnounceRestart { node, grace });
+        net.propose(
+            "h1",
+            request,
+            ControlOperation::AnnounceRestart { node, grace },
+        );
         net.run(seconds(1));
         assert!(
             leader(&net).is_some(),

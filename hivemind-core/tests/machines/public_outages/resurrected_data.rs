@@ -9,7 +9,7 @@
 //! member.
 
 use hivemind_core::machine::Phase;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::super::network::{CapturedFrame, Network};
@@ -57,7 +57,7 @@ fn with_old_frames() -> (Network, Vec<CapturedFrame>) {
     net.propose(
         "v1",
         12,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },
@@ -141,7 +141,7 @@ fn a_subscriber_that_was_isolated_for_long_brings_nothing_back() {
     net.propose(
         "v1",
         10,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },
@@ -150,7 +150,7 @@ fn a_subscriber_that_was_isolated_for_long_brings_nothing_back() {
     net.run(seconds(30));
     // The event is removed from the log, so the subscriber cannot get it any more.
     let floor = net.machine("v1").status().position.expect("a member").index;
-    net.propose("v1", 12, Command::AdvanceEpoch { floor });
+    net.propose("v1", 12, ControlOperation::AdvanceEpoch { floor });
     net.run(seconds(600));
     assert_eq!(
         net.config_text("c2", "h2").as_deref(),
