@@ -11,9 +11,11 @@ use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionRes
 use hivemind_core::settings::Settings;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
+use hivemind_records::internal::{self, Refusal, released};
 use hivemind_sections::internal::PortProbes;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
@@ -210,7 +212,7 @@ impl SimCluster {
         let node = self.world.node(slot).id().ok_or_else(not_running)?;
         let request = self.world.propose(
             slot,
-            Command::Leave {
+            ControlOperation::Leave {
                 node,
                 reason: LeaveReason::Requested,
             },
@@ -256,14 +258,18 @@ impl SimCluster {
         }
     }
 
-    /// Proposes a command at a node, and waits for the outcome.
+    /// Proposes an operation at a node, and waits for the outcome.
     ///
     /// # Errors
     /// The node does not run or stops, or a checker finds a violation. A refusal is an [`Outcome`],
     /// not an error.
-    pub fn propose(&mut self, name: &str, command: Command) -> Result<Outcome, SimClusterError> {
+    pub fn propose(
+        &mut self,
+        name: &str,
+        operation: impl Into<ControlOperation>,
+    ) -> Result<Outcome, SimClusterError> {
         let slot = self.slot(name)?;
-        let request = self.world.propose(slot, command)?;
+        let request = self.world.propose(slot, operation.into())?;
         match self.reply(slot, request)? {
             Reply::Proposed(outcome) => Ok(outcome),
             other => Err(self.unexpected_reply(slot, other)),
@@ -283,54 +289,57 @@ impl SimCluster {
         }
     }
 
-    /// Changes the region `global` at a node.
+    /// Sends a request for the region `global` to a node, and waits for the region's reply or
+    /// refusal.
     ///
     /// # Errors
     /// The node does not run or stops, the region does not answer in time, or a checker finds a
     /// violation.
+    pub fn use_region(
+        &mut self,
+        name: &str,
+        request: &RegionRequest,
+    ) -> Result<Result<internal::Reply, Refusal>, SimClusterError> {
+        let slot = self.slot(name)?;
+        let id = self.world.send_region_request(slot, request.clone())?;
+        let reply = self.reply(slot, id)?;
+        match RegionReply::of(request, &reply) {
+            RegionReply::Accepted(accepted) => Ok(Ok(accepted)),
+            RegionReply::Refused(refusal) => Ok(Err(refusal)),
+            RegionReply::Failed | RegionReply::Unknown => Err(self.unexpected_reply(slot, reply)),
+        }
+    }
+
+    /// [`SimCluster::use_region`] with the released types of a change, for the stories that also
+    /// run against the public API of real nodes.
+    ///
+    /// # Errors
+    /// As [`SimCluster::use_region`].
     pub fn change_region(
         &mut self,
         name: &str,
         command: RegionCommand,
     ) -> Result<RegionResult, SimClusterError> {
-        match self.use_region(name, RegionRequest::Change(command))? {
-            (_, RegionReply::Result(result)) => Ok(result),
-            (reply, _) => Err(self.unexpected_reply(self.slot(name)?, reply)),
-        }
+        let reply = self.use_region(name, &RegionRequest::Change(command.into()))?;
+        let (result, _) = released::to_result(reply).expect("the result has a released shape");
+        Ok(result)
     }
 
-    /// Asks the region `global` at a node. The answer includes everything that was acknowledged
-    /// before.
+    /// Like [`SimCluster::change_region`], for a linearizable query.
     ///
     /// # Errors
-    /// As [`SimCluster::change_region`].
+    /// As [`SimCluster::use_region`].
     pub fn ask_region(
         &mut self,
         name: &str,
         query: RegionQuery,
     ) -> Result<RegionAnswer, SimClusterError> {
-        match self.use_region(
-            name,
-            RegionRequest::Ask {
-                query,
-                is_linearizable: true,
-            },
-        )? {
-            (_, RegionReply::Answer(answer)) => Ok(answer),
-            (reply, _) => Err(self.unexpected_reply(self.slot(name)?, reply)),
-        }
-    }
-
-    fn use_region(
-        &mut self,
-        name: &str,
-        request: RegionRequest,
-    ) -> Result<(Reply, RegionReply), SimClusterError> {
-        let slot = self.slot(name)?;
-        let request = self.world.send_region_request(slot, request)?;
-        let reply = self.reply(slot, request)?;
-        let decoded = RegionReply::of(&reply);
-        Ok((reply, decoded))
+        let request = RegionRequest::Ask {
+            query: query.into(),
+            is_linearizable: true,
+        };
+        let reply = self.use_region(name, &request)?;
+        Ok(released::to_answer(reply).expect("the answer has a released shape"))
     }
 
     /// Lets time pass until `is_met` returns true for the views of all running nodes. `condition`

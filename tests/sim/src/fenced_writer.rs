@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject};
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{Fence, Operation};
+use hivemind_records::internal::{Fence, Operation, Reply};
 use hivemind_records::later::{Step, Transaction, Value};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
@@ -52,7 +52,7 @@ impl FencedWriter {
         self.candidates.act(world)?;
         if let Some(reply) = self.connection.take_reply(world, &mut self.rng) {
             self.connection.next_request_at = world.now() + self.rng.duration_below(MAX_PAUSE);
-            if let RegionReply::Outcome(outcome) = reply {
+            if let RegionReply::Accepted(Reply::Transacted { outcome, .. }) = reply {
                 self.check_write(outcome.returned[0].revision, world)?;
             }
         }
@@ -70,7 +70,7 @@ impl FencedWriter {
         self.token = token;
         let write = self.write();
         self.connection
-            .send(RegionRequest::Operation(write), world, &mut self.rng)
+            .send(RegionRequest::Change(write), world, &mut self.rng)
     }
 
     fn write(&mut self) -> Operation {

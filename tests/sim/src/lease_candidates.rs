@@ -3,12 +3,10 @@
 
 use std::time::Duration;
 
-use hivemind_core::regions::{
-    DEFAULT_TABLE, HeldLease, NewRecord, RegionCommand, RegionError, RegionResult, Revision,
-    StreamName, Subject,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, NewRecord, Revision, StreamName, Subject};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
+use hivemind_records::internal::{Operation, Refusal, Reply, Written};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;
@@ -105,23 +103,25 @@ impl LeaseCandidates {
                 asked_at
             };
             match (purpose, reply) {
-                (Purpose::Acquire, RegionReply::Result(RegionResult::Written { first, .. })) => {
+                (
+                    Purpose::Acquire,
+                    RegionReply::Accepted(Reply::Written(Written { first, .. })),
+                ) => {
                     candidate.lease = Some(HeldLease::new(first, LIFETIME, asked_at));
                     let finishes = self.rng.below(2) == 0;
                     candidate.works_until =
                         finishes.then(|| now + self.rng.duration_below(LIFETIME * 4));
                     self.tokens.push(first);
                 }
-                (Purpose::Renew, RegionReply::Result(RegionResult::Done)) => {
+                (Purpose::Renew, RegionReply::Accepted(Reply::Done)) => {
                     candidate
                         .lease
                         .iter_mut()
                         .for_each(|lease| lease.renewed(asked_at));
                 }
-                (
-                    Purpose::Renew,
-                    RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. })),
-                ) => candidate.lease = None,
+                (Purpose::Renew, RegionReply::Refused(Refusal::Conflict { .. })) => {
+                    candidate.lease = None
+                }
                 _ => {
                     candidate.connection.next_request_at = now + self.rng.duration_below(MAX_PAUSE)
                 }
@@ -140,9 +140,9 @@ impl LeaseCandidates {
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
         let subject = Subject::new(KEY).expect("a valid key");
         let lifetime_ms = u64::try_from(LIFETIME.as_millis()).expect("a second");
-        let write = |record| RegionCommand::Write {
+        let write = |record| Operation::Write {
             stream: stream.clone(),
-            records: vec![record],
+            records: [record].into(),
             author: "simulated".into(),
             batch: None,
         };
@@ -174,7 +174,7 @@ impl LeaseCandidates {
             }
             (Some(lease), Some(_)) if lease.renew_at() <= now => (
                 Purpose::Renew,
-                RegionCommand::Renew {
+                Operation::Renew {
                     stream,
                     subject,
                     revision: lease.token(),

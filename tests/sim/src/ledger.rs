@@ -7,12 +7,13 @@
 use std::time::Duration;
 
 use hivemind_core::regions::{
-    ConsumerConfig, NewRecord, ReadStart, RegionCommand, RegionQuery, Revision, StreamConfig,
-    StreamName, Subject, SubjectFilter,
+    ConsumerConfig, NewRecord, ReadStart, Revision, StreamConfig, StreamName, Subject,
+    SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::later::{LaterCommand, Session, SessionCommand, SessionId};
+use hivemind_records::internal::{Operation, Query};
+use hivemind_records::later::{Session, SessionCommand, SessionId};
 
 use crate::checkers::{RegionRequest, Violation};
 use crate::network::Slot;
@@ -137,7 +138,7 @@ impl Ledger {
             MarkedPart::Event => put(LOG, &key, mark, "ledger"),
             MarkedPart::Consumer => {
                 let config = ConsumerConfig::default();
-                RegionRequest::Change(RegionCommand::ConfigureConsumer {
+                RegionRequest::Change(Operation::ConfigureConsumer {
                     stream: stream(LOG),
                     consumer: stream(mark),
                     config,
@@ -151,10 +152,11 @@ impl Ledger {
                     lifetime_ms: Some(3_600_000),
                     ..Session::default()
                 };
-                RegionRequest::Later(LaterCommand::Session(
-                    SessionCommand::Create(id, session, None),
-                    "ledger".into(),
-                ))
+                RegionRequest::Change(Operation::Session {
+                    command: SessionCommand::Create(id, session, None),
+                    author: "ledger".into(),
+                    owner: None,
+                })
             }
             MarkedPart::Stream => configure(mark, StreamConfig::log(None)),
         }
@@ -167,14 +169,14 @@ impl Ledger {
     pub fn read_at(slot: Slot, world: &mut World) -> Result<(), Violation> {
         let filter = SubjectFilter::all();
         let from = ReadStart::After(Revision(0));
-        let keys = RegionQuery::Newest {
+        let keys = Query::Newest {
             stream: stream(TABLE),
             filter: filter.clone(),
             prefix: String::new(),
             after: None,
             limit: u32::MAX,
         };
-        let events = RegionQuery::Records {
+        let events = Query::Records {
             stream: stream(LOG),
             filter,
             from,
@@ -203,7 +205,7 @@ fn configure(name: &str, config: StreamConfig) -> RegionRequest {
         max_records: Some(MAX_RECORDS),
         ..config
     };
-    RegionRequest::Change(RegionCommand::ConfigureStream {
+    RegionRequest::Change(Operation::ConfigureStream {
         stream: stream(name),
         config,
         is_new: false,
@@ -215,9 +217,9 @@ fn put(name: &str, key: &str, body: &str, author: &str) -> RegionRequest {
         Subject::new(key).expect("a valid key"),
         body.to_owned().into(),
     );
-    RegionRequest::Change(RegionCommand::Write {
+    RegionRequest::Change(Operation::Write {
         stream: stream(name),
-        records: vec![record],
+        records: [record].into(),
         author: author.into(),
         batch: None,
     })

@@ -7,13 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{
-    ConsumerConfig, DEFAULT_TABLE, Delivery, NewRecord, ReadStart, RegionAnswer, RegionCommand,
-    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName,
-    Subject, SubjectFilter,
+    ConsumerConfig, DEFAULT_TABLE, Delivery, NewRecord, ReadStart, Revision, Settlement,
+    StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::internal::Wanted;
+use hivemind_records::internal::{Fetched, Operation, Query, Refusal, Reply, Wanted, Written};
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::network::Slot;
@@ -85,8 +84,8 @@ impl ClientBug {
 }
 
 /// A query for the value of a key.
-fn newest(key: &str) -> RegionQuery {
-    RegionQuery::Newest {
+fn newest(key: &str) -> Query {
+    Query::Newest {
         stream: stream(DEFAULT_TABLE),
         filter: filter(key),
         prefix: String::new(),
@@ -97,9 +96,9 @@ fn newest(key: &str) -> RegionQuery {
 
 /// A command that writes one record.
 fn write(name: &str, record: NewRecord) -> RegionRequest {
-    RegionRequest::Change(RegionCommand::Write {
+    RegionRequest::Change(Operation::Write {
         stream: stream(name),
-        records: vec![record],
+        records: [record].into(),
         author: "simulated".into(),
         batch: None,
     })
@@ -123,7 +122,7 @@ impl Bodies {
 pub struct Connection {
     /// The node that it uses. `None`: the next request chooses one.
     slot: Option<Slot>,
-    pending: Option<RequestId>,
+    pending: Option<(RequestId, RegionRequest)>,
     pub(crate) next_request_at: Time,
 }
 
@@ -135,10 +134,10 @@ impl Connection {
 
     /// Takes the reply, if there is one. After a failure, the next request goes to another node.
     pub fn take_reply(&mut self, world: &mut World, rng: &mut Rng) -> Option<RegionReply> {
-        let request = self.pending?;
-        let reply = match world.take_reply(request) {
-            Some(reply) => RegionReply::of(&reply),
-            None if world.is_pending(request) => return None,
+        let (id, request) = self.pending.as_ref()?;
+        let reply = match world.take_reply(*id) {
+            Some(reply) => RegionReply::of(request, &reply),
+            None if world.is_pending(*id) => return None,
             None => RegionReply::Unknown,
         };
         self.pending = None;
@@ -170,7 +169,8 @@ impl Connection {
             self.slot = rng.sample(&running, 1).pop();
         }
         let Some(slot) = self.slot else { return Ok(()) };
-        self.pending = world.send_region_request(slot, request)?;
+        let id = world.send_region_request(slot, request.clone())?;
+        self.pending = id.map(|id| (id, request));
         if self.pending.is_none() {
             self.slot = None;
         }
@@ -183,7 +183,7 @@ impl Connection {
 struct Writer {
     connection: Connection,
     /// A batch with an unknown outcome, to be sent again.
-    repeated: Option<RegionCommand>,
+    repeated: Option<Operation>,
     last: Option<RegionRequest>,
 }
 
@@ -208,11 +208,11 @@ impl Watcher {
 
     fn act(&mut self, world: &mut World, rng: &mut Rng) -> Result<(), Violation> {
         match self.connection.take_reply(world, rng) {
-            Some(RegionReply::Answer(RegionAnswer::Records { through, .. })) => {
-                self.position = ReadStart::After(through)
+            Some(RegionReply::Accepted(Reply::Page(page))) => {
+                self.position = ReadStart::After(page.through)
             }
             // The stream does not exist now.
-            Some(RegionReply::Answer(_)) => {
+            Some(RegionReply::Accepted(_) | RegionReply::Refused(_)) => {
                 self.connection.next_request_at = world.now() + MAX_PAUSE
             }
             _ => {}
@@ -223,7 +223,7 @@ impl Watcher {
         let stream = self.stream.clone();
         let filter = self.filter.clone();
         let limit = 1 + rng.below(20) as u32;
-        let query = RegionQuery::Records {
+        let query = Query::Records {
             stream,
             filter,
             from: self.position,
@@ -269,18 +269,22 @@ impl LeaseHolder {
         bodies: &mut Bodies,
     ) -> Result<(), Violation> {
         match self.connection.take_reply(world, rng) {
-            Some(RegionReply::Result(result)) => {
+            Some(RegionReply::Failed | RegionReply::Unknown) => {
+                self.connection.next_request_at = world.now()
+            }
+            Some(reply) => {
                 self.connection.next_request_at = world.now() + LEASE_TIME / 4;
-                match result {
-                    RegionResult::Written { first, .. } => self.lease = Some(first),
+                match reply {
+                    RegionReply::Accepted(Reply::Written(Written { first, .. })) => {
+                        self.lease = Some(first)
+                    }
                     // Its lifetime has ended, or a write with an unknown outcome has succeeded.
-                    RegionResult::Refused(RegionError::Conflict { found, .. }) => {
+                    RegionReply::Refused(Refusal::Conflict { found, .. }) => {
                         self.lease = Some(found).filter(|found| *found > Revision(0))
                     }
                     _ => {}
                 }
             }
-            Some(_) => self.connection.next_request_at = world.now(),
             None => {}
         }
         if !self.connection.is_free(world) {
@@ -289,7 +293,7 @@ impl LeaseHolder {
         let subject = Subject::new(LEASE).expect("a valid key");
         let lifetime_ms = u64::try_from(LEASE_TIME.as_millis()).expect("seconds");
         let request = match self.lease {
-            Some(revision) => RegionRequest::Change(RegionCommand::Renew {
+            Some(revision) => RegionRequest::Change(Operation::Renew {
                 stream: stream(DEFAULT_TABLE),
                 subject,
                 revision,
@@ -331,12 +335,10 @@ impl TemporaryLog {
         if let Some(reply) = self.connection.take_reply(world, rng) {
             let next_exists = self.next_exists.take();
             match reply {
-                RegionReply::Result(RegionResult::Done) => {
+                RegionReply::Accepted(Reply::Done) => {
                     self.exists = next_exists.unwrap_or(self.exists)
                 }
-                RegionReply::Result(RegionResult::Refused(RegionError::NoSuchStream {
-                    ..
-                })) => self.exists = false,
+                RegionReply::Refused(Refusal::NoSuchStream { .. }) => self.exists = false,
                 _ => {}
             }
             self.connection.next_request_at = world.now() + rng.duration_below(MAX_PAUSE);
@@ -351,14 +353,14 @@ impl TemporaryLog {
                 max_records: Some(TEMPORARY_RECORDS),
                 ..StreamConfig::log(None)
             };
-            RegionRequest::Change(RegionCommand::ConfigureStream {
+            RegionRequest::Change(Operation::ConfigureStream {
                 stream: name,
                 config,
                 is_new: false,
             })
         } else if rng.below(16) == 0 {
             self.next_exists = Some(false);
-            RegionRequest::Change(RegionCommand::DeleteStream { stream: name })
+            RegionRequest::Change(Operation::DeleteStream { stream: name })
         } else {
             write(
                 TEMPORARY_LOG,
@@ -544,7 +546,7 @@ impl RegionClients {
     fn prepare(&mut self, world: &mut World) -> Result<(), Violation> {
         let is_done = matches!(
             self.preparation.take_reply(world, &mut self.rng),
-            Some(RegionReply::Result(RegionResult::Done))
+            Some(RegionReply::Accepted(Reply::Done))
         );
         self.prepared += usize::from(is_done);
         let config = ConsumerConfig {
@@ -559,13 +561,13 @@ impl RegionClients {
                     max_records: Some(LOG_RECORDS),
                     ..StreamConfig::log(None)
                 };
-                RegionCommand::ConfigureStream {
+                Operation::ConfigureStream {
                     stream: stream(LOG),
                     config,
                     is_new: false,
                 }
             }
-            1 => RegionCommand::ConfigureConsumer {
+            1 => Operation::ConfigureConsumer {
                 stream: stream(LOG),
                 consumer: stream(CONSUMER),
                 config,
@@ -593,13 +595,13 @@ impl RegionClients {
             return Ok(());
         }
         let request = match self.writers[index].repeated.take() {
-            Some(RegionCommand::Write {
+            Some(Operation::Write {
                 stream,
                 records,
                 author,
                 ..
             }) if ClientBug::RenumberedBatch.is_injected(world) => {
-                RegionRequest::Change(RegionCommand::Write {
+                RegionRequest::Change(Operation::Write {
                     stream,
                     records,
                     author,
@@ -618,20 +620,19 @@ impl RegionClients {
     fn learn(&mut self, index: usize, request: RegionRequest, reply: &RegionReply) {
         match (request, reply) {
             (
-                RegionRequest::Change(command @ RegionCommand::Write { batch: Some(_), .. }),
+                RegionRequest::Change(command @ Operation::Write { batch: Some(_), .. }),
                 RegionReply::Unknown | RegionReply::Failed,
             ) => {
                 self.writers[index].repeated = Some(command);
             }
-            (
-                RegionRequest::Change(RegionCommand::Write { records, .. }),
-                RegionReply::Result(result),
-            ) => {
-                let (first, count) = match result {
-                    RegionResult::Written { first, written } => (*first, *written),
-                    RegionResult::Refused(RegionError::Conflict { found, .. }) => (*found, 1),
+            (RegionRequest::Change(Operation::Write { records, .. }), _) => {
+                let (first, count) = match reply {
+                    RegionReply::Accepted(Reply::Written(written)) => {
+                        (written.first, written.count)
+                    }
+                    RegionReply::Refused(Refusal::Conflict { found, .. }) => (*found, 1),
                     // A recovery has undone the creation of the stream.
-                    RegionResult::Refused(RegionError::NoSuchStream { .. }) => {
+                    RegionReply::Refused(Refusal::NoSuchStream { .. }) => {
                         return self.prepared = 0;
                     }
                     _ => return,
@@ -670,7 +671,7 @@ impl RegionClients {
             });
             let records = records.collect();
             let batch = Some(u128::from(self.rng.next()));
-            return RegionRequest::Change(RegionCommand::Write {
+            return RegionRequest::Change(Operation::Write {
                 stream: stream(LOG),
                 records,
                 author: "simulated".into(),
@@ -700,11 +701,11 @@ impl RegionClients {
     fn act_as_reader(&mut self, index: usize, world: &mut World) -> Result<(), Violation> {
         let reader = &mut self.readers[index];
         match reader.connection.take_reply(world, &mut self.rng) {
-            Some(RegionReply::Result(RegionResult::Fetched {
+            Some(RegionReply::Accepted(Reply::Fetched(Fetched {
                 mut deliveries,
                 timeout_ms,
                 ..
-            })) => {
+            }))) => {
                 reader.settled.clear();
                 if deliveries.is_empty() {
                     let wanted = Wanted::Records {
@@ -751,7 +752,7 @@ impl RegionClients {
                 reader.work = Some((records, world.now() + self.rng.duration_below(max)))
                     .filter(|(records, _)| !records.is_empty());
             }
-            Some(RegionReply::Result(RegionResult::Refused(_))) => {
+            Some(RegionReply::Refused(_)) => {
                 self.prepared = self.prepared.min(1);
                 reader.connection.next_request_at = world.now() + MAX_PAUSE;
             }
@@ -776,12 +777,13 @@ impl RegionClients {
         } else {
             reader.number
         };
-        let command = RegionCommand::Fetch {
+        let command = Operation::Fetch {
             stream: stream(LOG),
             consumer: stream(CONSUMER),
             reader: Arc::from(format!("reader{name}")),
             settled: reader.settled.clone(),
             max: 1 + self.rng.below(4) as u16,
+            with_records: false,
         };
         // A reader whose wait fails must not fetch in a loop.
         reader.connection.next_request_at = world.now() + MAX_PAUSE;

@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName};
 use hivemind_core::rng::Rng;
-use hivemind_records::later::{
-    self, Condition, LaterCommand, Outcome, RequestKey, Sender, Step, Transaction, Value,
-};
+use hivemind_records::internal::{Operation, Reply, wire};
+use hivemind_records::later::{Condition, Outcome, RequestKey, Sender, Step, Transaction, Value};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;
@@ -38,15 +37,17 @@ pub struct RepeatingClients {
 
 impl Client {
     fn handle(&mut self, outcome: Outcome) -> Result<(), String> {
-        let Some(written) = outcome.returned.last().filter(|_| {
-            outcome
-                .returned
-                .iter()
-                .all(|returned| returned.entry.is_some())
-        }) else {
-            return Err(format!(
-                "a repeated transaction has failed, or lacks values: {outcome:?}"
-            ));
+        let has_values = outcome
+            .returned
+            .iter()
+            .all(|returned| returned.entry.is_some());
+        let written = match outcome.returned.last() {
+            Some(written) if has_values => written,
+            _ => {
+                return Err(format!(
+                    "a repeated transaction has failed, or lacks values: {outcome:?}"
+                ));
+            }
         };
         match self.first_answer.take() {
             None => self.first_answer = Some(outcome),
@@ -63,7 +64,7 @@ impl Client {
         Ok(())
     }
 
-    fn command(&self, key: String, salt: u64) -> LaterCommand {
+    fn command(&self, key: String, salt: u64) -> Operation {
         let value = Value {
             body: format!("{key} {}", self.finished).into(),
             flags: 0,
@@ -76,20 +77,21 @@ impl Client {
             ),
         ];
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let command = later::encode(&LaterCommand::Transact(
-            Transaction {
+        let transact = Operation::Transact {
+            transaction: Transaction {
                 table,
                 steps,
                 returns_keys: true,
             },
-            "simulated".into(),
-        ));
-        let step = RequestKey::new(Sender::Anyone, &[&command, &salt.to_be_bytes()])
-            .first_step(later::kind_of(&command));
-        LaterCommand::Once {
+            author: "simulated".into(),
+        };
+        let encoded = wire::encode_operation(&transact);
+        let step = RequestKey::new(Sender::Anyone, &[&encoded, &salt.to_be_bytes()])
+            .first_step(wire::kind_of(&encoded));
+        Operation::Once {
             step,
             answer: None,
-            command: command.into(),
+            operation: Box::new(transact),
         }
     }
 }
@@ -116,7 +118,7 @@ impl RepeatingClients {
     /// A violation of S9, or of another invariant.
     pub fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         for (number, client) in self.clients.iter_mut().enumerate() {
-            if let Some(RegionReply::Outcome(outcome)) =
+            if let Some(RegionReply::Accepted(Reply::Transacted { outcome, .. })) =
                 client.connection.take_reply(world, &mut self.rng)
             {
                 client.handle(outcome).map_err(|details| {
@@ -136,7 +138,7 @@ impl RepeatingClients {
                 let command = client.command(format!("repeated/{number}"), salt);
                 client
                     .connection
-                    .send(RegionRequest::Later(command), world, &mut self.rng)?;
+                    .send(RegionRequest::Change(command), world, &mut self.rng)?;
             }
         }
         Ok(())

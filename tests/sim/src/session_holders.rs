@@ -6,11 +6,12 @@
 
 use std::time::Duration;
 
-use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, RegionResult, Revision, StreamName};
+use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, Revision, StreamName};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
+use hivemind_records::internal::{Operation, Reply};
 use hivemind_records::later::{
-    Failure, LaterCommand, MemberTie, Session, SessionCommand, SessionId, Step, Transaction, Value,
+    Failure, MemberTie, Session, SessionCommand, SessionId, Step, Transaction, Value,
 };
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
@@ -34,7 +35,7 @@ pub enum Flaw {
 #[derive(Debug, Default)]
 struct Holder {
     connection: Connection,
-    pending: Option<(LaterCommand, Time)>,
+    pending: Option<(Operation, Time)>,
     /// Its session, and for how long that surely lasts after a renewal. With a tie, it can end at
     /// any time.
     session: Option<(SessionId, u64)>,
@@ -68,47 +69,57 @@ impl Holder {
     /// Returns whether it has acquired the keys.
     fn handle(
         &mut self,
-        (command, asked_at): (LaterCommand, Time),
+        (command, asked_at): (Operation, Time),
         reply: RegionReply,
     ) -> Result<bool, String> {
         match (command, reply) {
             (
-                LaterCommand::Session(SessionCommand::Create(id, _, tie), _),
-                RegionReply::Result(RegionResult::Done),
+                Operation::Session {
+                    command: SessionCommand::Create(id, _, tie),
+                    ..
+                },
+                RegionReply::Accepted(Reply::Done),
             ) => {
                 self.session = Some((id, if tie.is_some() { 0 } else { LIFETIME_MS }));
                 self.has_keys = false;
             }
             (
-                LaterCommand::Session(SessionCommand::Renew(_), _),
-                RegionReply::Result(RegionResult::Done),
+                Operation::Session {
+                    command: SessionCommand::Renew(_),
+                    ..
+                },
+                RegionReply::Accepted(Reply::Done),
             ) if self.has_keys => {
                 self.works_until = self
                     .session
                     .and_then(|(_, lifetime_ms)| end_of_delay(asked_at, lifetime_ms));
             }
-            (_, RegionReply::Result(RegionResult::Refused(_))) => self.session = None,
-            (_, RegionReply::Outcome(outcome)) => match outcome.failures[..] {
-                [] => {
-                    self.has_keys = true;
-                    self.works_until = end_of_delay(asked_at, 0);
-                    return Ok(true);
+            (_, RegionReply::Refused(_)) => self.session = None,
+            (_, RegionReply::Accepted(Reply::Transacted { outcome, .. })) => {
+                match outcome.failures[..] {
+                    [] => {
+                        self.has_keys = true;
+                        self.works_until = end_of_delay(asked_at, 0);
+                        return Ok(true);
+                    }
+                    [(_, first), (_, second)] if first == second => {
+                        if first == Failure::NoSession {
+                            self.session = None;
+                        }
+                    }
+                    _ => {
+                        return Err(format!(
+                            "a transaction finds the keys in different states: {outcome:?}"
+                        ));
+                    }
                 }
-                [(_, first), (_, second)] if first == second => {
-                    self.session = self.session.filter(|_| first != Failure::NoSession)
-                }
-                _ => {
-                    return Err(format!(
-                        "a transaction finds the keys in different states: {outcome:?}"
-                    ));
-                }
-            },
+            }
             _ => {}
         }
         Ok(false)
     }
 
-    fn next_command(&mut self, world: &World, rng: &mut Rng, flaw: Option<Flaw>) -> LaterCommand {
+    fn next_command(&mut self, world: &World, rng: &mut Rng, flaw: Option<Flaw>) -> Operation {
         let command = match (self.session, self.has_keys, rng.below(12)) {
             (Some((id, _)), false, choice @ 3..) => {
                 let keys = if flaw == Some(Flaw::HalfTransaction) && choice < 6 {
@@ -119,14 +130,14 @@ impl Holder {
                 let steps = keys
                     .map(|key| (key.to_owned(), Step::Acquire(Value::default(), id)))
                     .to_vec();
-                return LaterCommand::Transact(
-                    Transaction {
+                return Operation::Transact {
+                    transaction: Transaction {
                         table: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
                         steps,
                         returns_keys: true,
                     },
-                    "simulated".into(),
-                );
+                    author: "simulated".into(),
+                };
             }
             (Some((id, _)), true, 0) => {
                 (self.session, self.works_until) =
@@ -136,10 +147,12 @@ impl Holder {
             // A former session expires.
             (None, ..) | (_, true, 1) => {
                 let id = SessionId(u128::from(rng.next()).to_be_bytes());
-                let view = world
-                    .node(world.last_active())
-                    .view()
-                    .filter(|_| rng.below(3) == 0);
+                let tie = match world.node(world.last_active()).view() {
+                    Some(view) if rng.below(3) == 0 => {
+                        Some(MemberTie::new(view.node, &view.cluster_state))
+                    }
+                    _ => None,
+                };
                 let session = Session {
                     name: id.to_string(),
                     lifetime_ms: Some(LIFETIME_MS),
@@ -151,15 +164,15 @@ impl Holder {
                     deletes_keys: rng.below(2) == 0,
                     ..Session::default()
                 };
-                SessionCommand::Create(
-                    id,
-                    session,
-                    view.map(|view| MemberTie::new(view.node, &view.cluster_state)),
-                )
+                SessionCommand::Create(id, session, tie)
             }
             (Some((id, _)), ..) => SessionCommand::Renew(id),
         };
-        LaterCommand::Session(command, "simulated".into())
+        Operation::Session {
+            command,
+            author: "simulated".into(),
+            owner: None,
+        }
     }
 }
 
@@ -201,7 +214,7 @@ impl SessionHolders {
                 holder.pending = Some((command.clone(), world.now()));
                 holder
                     .connection
-                    .send(RegionRequest::Later(command), world, &mut self.rng)?;
+                    .send(RegionRequest::Change(command), world, &mut self.rng)?;
             }
         }
         let working: Vec<_> = self

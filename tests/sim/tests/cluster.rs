@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_sim::cluster::{
     NodeSpec, SimCluster, SimClusterError, SimClusterOptions, ViewsByName,
@@ -127,7 +128,7 @@ fn a_published_config_becomes_active_and_a_read_sees_an_earlier_proposal() {
     cluster
         .wait("the new version is active", TIMEOUT, is_active)
         .expect("it spreads");
-    let restarting = Command::AnnounceRestart {
+    let restarting = ControlOperation::AnnounceRestart {
         node: cluster.views()["web1"].node,
         grace: Duration::from_secs(1),
     };

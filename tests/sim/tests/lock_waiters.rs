@@ -6,11 +6,10 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, Revision, StreamConfig, StreamName,
-    Subject,
+    DEFAULT_TABLE, NewRecord, Revision, StreamConfig, StreamName, Subject,
 };
 use hivemind_core::wire::feature::V0_1_3;
-use hivemind_records::internal::{Query, Ticket, Turn, Wanted, wire};
+use hivemind_records::internal::{self, Operation, Query, Ticket, Turn, Wanted, wire};
 use hivemind_sim::checkers::{RegionReply, RegionRequest};
 use hivemind_sim::cluster::SimCluster;
 use hivemind_sim::network::Slot;
@@ -29,17 +28,17 @@ fn key() -> Subject {
     Subject::new("srv/backup/leader").expect("a valid key")
 }
 
-fn write(record: NewRecord) -> RegionCommand {
-    RegionCommand::Write {
+fn write(record: NewRecord) -> RegionRequest {
+    RegionRequest::Change(Operation::Write {
         stream: table(),
-        records: vec![record],
+        records: [record].into(),
         author: "simulated".into(),
         batch: None,
-    }
+    })
 }
 
 /// Each attempt has its own number.
-fn take(number: usize, lifetime_ms: Option<u64>) -> RegionCommand {
+fn take(number: usize, lifetime_ms: Option<u64>) -> RegionRequest {
     write(NewRecord {
         expected: Some(Revision(0)),
         lifetime_ms,
@@ -90,17 +89,18 @@ impl Scene {
         cluster
             .wait("the region has lines", TIMEOUT, is_ready)
             .expect("all nodes support them");
-        let create = RegionCommand::ConfigureStream {
+        let create = Operation::ConfigureStream {
             stream: table(),
             config: StreamConfig::table(),
             is_new: true,
         };
-        cluster
-            .change_region("web1", create)
+        // The region refuses this if the table exists already.
+        let _ = cluster
+            .use_region("web1", &RegionRequest::Change(create))
             .expect("the table exists now");
         assert!(matches!(
-            cluster.change_region("web1", take(0, lifetime_ms)),
-            Ok(RegionResult::Written { .. })
+            cluster.use_region("web1", &take(0, lifetime_ms)),
+            Ok(Ok(internal::Reply::Written(_)))
         ));
 
         let mut scene = Scene {
@@ -131,8 +131,8 @@ impl Scene {
     fn release(&mut self) {
         assert!(matches!(
             self.cluster
-                .change_region("web1", write(NewRecord::deletion(key()))),
-            Ok(RegionResult::Written { .. })
+                .use_region("web1", &write(NewRecord::deletion(key()))),
+            Ok(Ok(internal::Reply::Written(_)))
         ));
     }
 
@@ -204,12 +204,7 @@ impl Scene {
                     State::Waiting
                 }
             }
-            (State::Taking, _)
-                if matches!(
-                    RegionReply::of(&reply),
-                    RegionReply::Result(RegionResult::Written { .. })
-                ) =>
-            {
+            (State::Taking, _) if RegionReply::of_change(&reply).is_written() => {
                 self.turns.push(number);
                 State::Releasing
             }
@@ -236,14 +231,12 @@ impl Scene {
             }
             State::Taking | State::Releasing => {
                 self.proposals += 1;
-                let command = if state == State::Taking {
+                let request = if state == State::Taking {
                     take(self.proposals, None)
                 } else {
                     write(NewRecord::deletion(key()))
                 };
-                self.cluster
-                    .world_mut()
-                    .send_region_request(slot, RegionRequest::Change(command))
+                self.cluster.world_mut().send_region_request(slot, request)
             }
             State::Gone => return,
         };
@@ -320,8 +313,8 @@ fn a_program_that_ignores_the_line_gets_a_free_lock_and_costs_no_waiter_its_plac
     assert!(matches!(
         scene
             .cluster
-            .change_region("web1", take(usize::MAX, Some(1_000))),
-        Ok(RegionResult::Written { .. })
+            .use_region("web1", &take(usize::MAX, Some(1_000))),
+        Ok(Ok(internal::Reply::Written(_)))
     ));
     scene.finish();
     assert_eq!(scene.turns, [0, 1, 2]);

@@ -9,7 +9,8 @@ use hivemind_core::ids::{NodeName, RequestId};
 use hivemind_core::machine::Reply;
 use hivemind_core::rng::Rng;
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_sim::checkers::{HealthChecker, Violation};
 use hivemind_sim::clients::Clients;
 use hivemind_sim::fault_profile::{FaultLevel, FaultProfile};
@@ -170,7 +171,7 @@ impl ShortChaos<'_> {
             .cluster_state()
             .map(|cluster_state| cluster_state.position().index.next())
         {
-            self.propose(|_| Command::AdvanceEpoch { floor })?;
+            self.propose(|_| ControlOperation::AdvanceEpoch { floor })?;
         }
         self.run_for(Duration::from_millis(200))?;
         self.publish(host)?;
@@ -196,7 +197,7 @@ impl ShortChaos<'_> {
         let Some(node) = self.world.node(slot).id() else {
             return Ok(());
         };
-        self.propose(|_| Command::AnnounceRestart {
+        self.propose(|_| ControlOperation::AnnounceRestart {
             node,
             grace: Duration::from_secs(5),
         })?;
@@ -241,7 +242,7 @@ impl ShortChaos<'_> {
     }
 
     /// Proposes a command at a random voter, and retries at others until it is committed.
-    fn propose(&mut self, command: impl Fn(&World) -> Command) -> Result<(), Violation> {
+    fn propose(&mut self, command: impl Fn(&World) -> ControlOperation) -> Result<(), Violation> {
         for _ in 0..5 {
             let Some(at) =
                 self.random_slot(|node| node.kind == NodeKind::Voter && node.view().is_some())

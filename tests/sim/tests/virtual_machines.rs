@@ -6,11 +6,11 @@ use std::time::Duration;
 use hivemind_core::ids::{NodeName, RequestId};
 use hivemind_core::injected_bug::InjectedBug;
 use hivemind_core::machine::Reply;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, RegionCommand, RegionResult, Revision, StreamName, Subject,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, Revision, StreamName, Subject};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_records::internal::Operation;
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::fault_profile::FaultProfile;
 use hivemind_sim::network::Slot;
@@ -60,12 +60,13 @@ fn table() -> StreamName {
 }
 
 fn start_put(world: &mut World, slot: Slot, key: &str) -> Result<RequestId, Violation> {
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream: table(),
-        records: vec![NewRecord::new(
+        records: [NewRecord::new(
             Subject::new(key).expect("valid"),
             key.to_owned().into(),
-        )],
+        )]
+        .into(),
         author: "test".into(),
         batch: None,
     };
@@ -85,10 +86,7 @@ fn reply_to(world: &mut World, request: RequestId) -> Result<Reply, Violation> {
 }
 
 fn is_written(reply: &Reply) -> bool {
-    matches!(
-        RegionReply::of(reply),
-        RegionReply::Result(RegionResult::Written { .. })
-    )
+    RegionReply::of_change(reply).is_written()
 }
 
 /// Returns whether the write is acknowledged.
@@ -118,7 +116,7 @@ fn add_event(world: &mut World, slot: Slot) -> Result<(), Violation> {
     let member = state
         .member_by_name(&world.node(slot).name)
         .expect("it has joined");
-    let command = Command::UpdateAddresses {
+    let command = ControlOperation::UpdateAddresses {
         node: member.node,
         seq: member.address_seq + 1,
         addresses: member.addresses.clone(),

@@ -153,13 +153,13 @@ mod tests {
     use hivemind_core::ids::NodeId;
     use hivemind_core::storage::{RaftEntry, RaftSnapshot};
     use hivemind_core::wire::codec;
-    use hivemind_core::wire::command::Command;
+    use hivemind_core::wire::control_operation::ControlOperation;
 
     use super::*;
     use crate::checkers::test_history::{at, history, name};
 
-    fn command() -> Command {
-        Command::UpdateAddresses {
+    fn command() -> ControlOperation {
+        ControlOperation::UpdateAddresses {
             node: NodeId::new(1, 1),
             seq: 7,
             addresses: Vec::new(),

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::{ReadStart, Region, RegionQuery, SubjectFilter};
+use hivemind_core::regions::{ReadStart, Region, SubjectFilter};
+use hivemind_records::internal::Query;
 
 use super::{CheckContext, Invariant, Violation, ask_region, content_of, incomplete_copy};
 use crate::network::Slot;
@@ -111,21 +112,21 @@ fn is_readable(region: &Region) -> bool {
     region.streams().all(|status| {
         let stream = status.name;
         let filter = SubjectFilter::all();
-        let keys = RegionQuery::Newest {
+        let keys = Query::Newest {
             stream: stream.clone(),
             filter: filter.clone(),
             prefix: String::new(),
             after: None,
             limit: u32::MAX,
         };
-        let records = RegionQuery::Records {
+        let records = Query::Records {
             stream,
             filter,
             from: ReadStart::Oldest,
             limit: u32::MAX,
             wait: false,
         };
-        ask_region(region, keys).is_ok() && ask_region(region, records).is_ok()
+        ask_region(region, &keys).is_ok() && ask_region(region, &records).is_ok()
     })
 }
 

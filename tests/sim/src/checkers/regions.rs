@@ -20,17 +20,15 @@ use std::time::Duration;
 
 use hivemind_core::groups::{Access, ReplicatedData};
 use hivemind_core::ids::RequestId;
-use hivemind_core::machine::Reply;
+use hivemind_core::machine;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, Region, RegionAnswer, RegionCommand, RegionError, RegionQuery,
-    RegionResult, Revision, StreamName, SubjectFilter,
+    NewRecord, ReadStart, Record, Region, Revision, StreamName, SubjectFilter,
 };
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
 use hivemind_records::RevisionSet;
-use hivemind_records::internal::Operation;
-use hivemind_records::later::{LaterCommand, Outcome, decode_outcome, first_result};
+use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written, released, wire};
 use hivemind_records::store::ReadError;
 
 pub use self::consumers::ConsumerChecker;
@@ -39,22 +37,16 @@ use self::history::is_copy;
 use super::{CheckContext, Invariant, Replicas, Violation};
 use crate::network::Slot;
 
-/// The maximum size of an encoded result or answer.
-const MAX_REPLY_BYTES: usize = 4 << 20;
-
 /// A client's request to a region.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegionRequest {
-    /// Propose a change.
-    Change(RegionCommand),
-    /// Propose a change of sessions, or a transaction. Its client checks the reply.
-    Later(LaterCommand),
-    /// Propose a change that has no released shape. Its client checks the reply.
-    Operation(Operation),
+    /// Propose a change. The checker verifies the replies to writes and renewals, and the client
+    /// any other.
+    Change(Operation),
     /// Send a query, with or without a linearizable read.
     Ask {
         /// The query.
-        query: RegionQuery,
+        query: Query,
         /// Whether the answer must include everything that was acknowledged before.
         is_linearizable: bool,
     },
@@ -63,12 +55,10 @@ pub enum RegionRequest {
 /// What a reply says to a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegionReply {
-    /// The result of a change.
-    Result(RegionResult),
-    /// The result of a transaction.
-    Outcome(Outcome),
-    /// The answer to a query.
-    Answer(RegionAnswer),
+    /// The region has applied the change, or run the query.
+    Accepted(Reply),
+    /// The region has refused the change or the query.
+    Refused(Refusal),
     /// Nothing was changed, or there is no answer.
     Failed,
     /// The change may have happened, or may still happen.
@@ -76,26 +66,40 @@ pub enum RegionReply {
 }
 
 impl RegionReply {
-    /// Decodes the reply of a node.
-    pub fn of(reply: &Reply) -> RegionReply {
-        match reply {
-            Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
-                let result = first_result(result).unwrap_or(result);
-                match decode_outcome(result) {
-                    Some((_, outcome)) => RegionReply::Outcome(outcome),
-                    None => RegionReply::Result(
-                        codec::decode::<_, MAX_REPLY_BYTES>(result)
-                            .expect("a region returns valid results"),
-                    ),
-                }
+    /// Decodes the reply of a node to a request.
+    pub fn of(request: &RegionRequest, reply: &machine::Reply) -> RegionReply {
+        match (request, reply) {
+            (RegionRequest::Change(_), _) => RegionReply::of_change(reply),
+            (RegionRequest::Ask { query, .. }, machine::Reply::GroupAnswer(Some(answer))) => {
+                RegionReply::of_answer(query, answer)
             }
-            Reply::GroupOutcome(GroupOutcome::Unknown) => RegionReply::Unknown,
-            Reply::GroupAnswer(Some(answer)) => RegionReply::Answer(
-                codec::decode::<_, MAX_REPLY_BYTES>(answer)
-                    .expect("a region returns valid answers"),
-            ),
+            (RegionRequest::Ask { .. }, _) => RegionReply::Failed,
+        }
+    }
+
+    /// Decodes the reply of a node to a [`RegionRequest::Change`].
+    pub fn of_change(reply: &machine::Reply) -> RegionReply {
+        match reply {
+            machine::Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
+                let result = wire::first_result(result).unwrap_or(result);
+                wire::decode_result(result)
+                    .expect("a region returns valid results")
+                    .map_or_else(RegionReply::Refused, RegionReply::Accepted)
+            }
+            machine::Reply::GroupOutcome(GroupOutcome::Unknown) => RegionReply::Unknown,
             _ => RegionReply::Failed,
         }
+    }
+
+    fn of_answer(query: &Query, answer: &[u8]) -> RegionReply {
+        wire::decode_answer(query, answer)
+            .expect("a region returns valid answers")
+            .map_or_else(RegionReply::Refused, RegionReply::Accepted)
+    }
+
+    /// Whether the region has acknowledged a write.
+    pub fn is_written(&self) -> bool {
+        matches!(self, RegionReply::Accepted(Reply::Written(_)))
     }
 }
 
@@ -150,13 +154,13 @@ impl RegionChecker {
         request: RegionRequest,
     ) {
         let mut completed_before = self.completed;
-        if let RegionRequest::Change(RegionCommand::Write {
+        if let RegionRequest::Change(Operation::Write {
             batch: Some(batch), ..
         }) = &request
         {
             completed_before = *self.batches.entry(*batch).or_insert(completed_before);
         }
-        if let RegionRequest::Change(RegionCommand::DeleteStream { stream }) = &request {
+        if let RegionRequest::Change(Operation::DeleteStream { stream }) = &request {
             self.history.deletion_requested(stream);
         }
         self.pending.insert(
@@ -188,7 +192,7 @@ impl RegionChecker {
         &mut self,
         at: CheckContext<'_>,
         id: RequestId,
-        reply: &Reply,
+        reply: &machine::Reply,
     ) -> Result<(), Violation> {
         let Some(Pending {
             slot: _,
@@ -199,29 +203,26 @@ impl RegionChecker {
         else {
             return Ok(());
         };
-        let reply = RegionReply::of(reply);
-        self.checked += u64::from(!matches!(reply, RegionReply::Failed | RegionReply::Unknown));
-        let checked = match (&request, &reply) {
-            (
-                RegionRequest::Change(RegionCommand::Write {
-                    stream, records, ..
-                }),
-                RegionReply::Result(result),
-            ) => {
-                self.note_lifetimes(records, result, sent_at);
-                self.check_write(stream, records, result, completed_before)
+        let reply = RegionReply::of(&request, reply);
+        if matches!(reply, RegionReply::Failed | RegionReply::Unknown) {
+            return Ok(());
+        }
+        self.checked += 1;
+        let checked = match &request {
+            RegionRequest::Change(Operation::Write {
+                stream, records, ..
+            }) => {
+                self.note_lifetimes(records, &reply, sent_at);
+                self.check_write(stream, records, &reply, completed_before)
             }
-            (
-                RegionRequest::Change(RegionCommand::Renew {
-                    stream,
-                    subject,
-                    revision,
-                    lifetime_ms,
-                }),
-                RegionReply::Result(result),
-            ) => {
-                let (found, is_explained) = match result {
-                    RegionResult::Done => {
+            RegionRequest::Change(Operation::Renew {
+                stream,
+                subject,
+                revision,
+                lifetime_ms,
+            }) => {
+                let (found, is_explained) = match &reply {
+                    RegionReply::Accepted(Reply::Done) => {
                         self.history.lifetime_confirmed(
                             *revision,
                             sent_at,
@@ -229,7 +230,7 @@ impl RegionChecker {
                         );
                         (*revision, true)
                     }
-                    RegionResult::Refused(RegionError::Conflict { found, .. }) => {
+                    RegionReply::Refused(Refusal::Conflict { found, .. }) => {
                         (*found, found != revision)
                     }
                     _ => (Revision(0), false),
@@ -247,14 +248,11 @@ impl RegionChecker {
                     )
                 })
             }
-            (
-                RegionRequest::Ask {
-                    query,
-                    is_linearizable,
-                },
-                RegionReply::Answer(answer),
-            ) => self.check_answer(query, answer, is_linearizable.then_some(completed_before)),
-            _ => Ok(()),
+            RegionRequest::Ask {
+                query,
+                is_linearizable,
+            } => self.check_answer(query, &reply, is_linearizable.then_some(completed_before)),
+            RegionRequest::Change(_) => Ok(()),
         };
         checked.map_err(|(invariant, details)| {
             at.violation(
@@ -265,16 +263,16 @@ impl RegionChecker {
     }
 
     /// Remembers the lifetimes of acknowledged records.
-    fn note_lifetimes(&mut self, records: &[NewRecord], result: &RegionResult, sent_at: Time) {
-        let RegionResult::Written { first, written } = result else {
+    fn note_lifetimes(&mut self, records: &[NewRecord], reply: &RegionReply, sent_at: Time) {
+        let RegionReply::Accepted(Reply::Written(Written { first, count })) = reply else {
             return;
         };
-        let revisions = (first.0..first.0 + u64::from(*written)).map(Revision);
-        for (record, revision) in records
-            .iter()
-            .zip(revisions)
-            .filter(|_| records.len() == *written as usize)
-        {
+        // A deletion of an absent subject gets no revision, so the others cannot be matched up.
+        if records.len() != *count as usize {
+            return;
+        }
+        let revisions = (first.0..first.0 + u64::from(*count)).map(Revision);
+        for (record, revision) in records.iter().zip(revisions) {
             if let Some(lifetime) = record.lifetime_ms {
                 self.history
                     .lifetime_confirmed(revision, sent_at, Duration::from_millis(lifetime));
@@ -286,11 +284,11 @@ impl RegionChecker {
         &mut self,
         stream: &StreamName,
         records: &[NewRecord],
-        result: &RegionResult,
+        reply: &RegionReply,
         completed_before: Revision,
     ) -> Result<(), (Invariant, String)> {
-        match result {
-            RegionResult::Written { first, written } if *written > 0 => {
+        match reply {
+            RegionReply::Accepted(Reply::Written(Written { first, count })) if *count > 0 => {
                 if *first <= completed_before {
                     return Err((
                         Invariant::S7,
@@ -299,10 +297,10 @@ impl RegionChecker {
                 }
                 self.completed = self
                     .completed
-                    .max(Revision(first.0 + u64::from(*written) - 1));
-                self.check_written(stream, records, *first, *written)
+                    .max(Revision(first.0 + u64::from(*count) - 1));
+                self.check_written(stream, records, *first, *count)
             }
-            RegionResult::Written { .. } => {
+            RegionReply::Accepted(Reply::Written(_)) => {
                 let was_absent = |record: &NewRecord| {
                     record.is_deletion
                         && self.history.had_newest(
@@ -318,7 +316,7 @@ impl RegionChecker {
                     .then_some(())
                     .ok_or_else(|| (Invariant::S7, "the deleted subjects existed".into()))
             }
-            RegionResult::Refused(RegionError::Conflict { subject, found }) => {
+            RegionReply::Refused(Refusal::Conflict { subject, found }) => {
                 self.completed = self.completed.max(*found);
                 let is_explained =
                     self.history
@@ -334,7 +332,7 @@ impl RegionChecker {
                     )
                 })
             }
-            RegionResult::Refused(_) | RegionResult::Done | RegionResult::Fetched { .. } => Ok(()),
+            _ => Ok(()),
         }
     }
 
@@ -395,25 +393,22 @@ impl RegionChecker {
     /// Checks an answer. `completed_before` is set if the read was linearizable.
     fn check_answer(
         &mut self,
-        query: &RegionQuery,
-        answer: &RegionAnswer,
+        query: &Query,
+        reply: &RegionReply,
         completed_before: Option<Revision>,
     ) -> Result<(), (Invariant, String)> {
-        let RegionAnswer::Records {
+        let RegionReply::Accepted(Reply::Page(Page {
             records,
             through,
             has_gap,
             has_more,
-        } = answer
+        })) = reply
         else {
             return Ok(());
         };
-        if let Some(completed) = completed_before.filter(|_| {
-            matches!(
-                query,
-                RegionQuery::Newest { .. } | RegionQuery::Exact { .. }
-            )
-        }) {
+        if let Some(completed) = completed_before
+            && matches!(query, Query::Newest { .. } | Query::Exact { .. })
+        {
             if *through < completed {
                 return Err((
                     Invariant::S7,
@@ -427,7 +422,7 @@ impl RegionChecker {
             .map(|record| self.before_salvage(record))
             .collect();
         match query {
-            RegionQuery::Newest {
+            Query::Newest {
                 stream,
                 filter,
                 after: None,
@@ -441,7 +436,7 @@ impl RegionChecker {
                     )
                 })
             }
-            RegionQuery::Records {
+            Query::Records {
                 stream,
                 filter,
                 from,
@@ -558,11 +553,18 @@ fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
 }
 
 /// Asks a copy of a region. Fails if the copy misses a record that the answer needs.
-pub(crate) fn ask(region: &Region, mut query: RegionQuery) -> Result<RegionAnswer, ReadError> {
-    let answer = region
-        .try_answer(&mut query, false, &Access::FULL)?
-        .expect("a query that must not wait has an answer");
-    Ok(codec::decode::<_, MAX_REPLY_BYTES>(&answer).expect("a region returns valid answers"))
+pub(crate) fn ask(region: &Region, query: &Query) -> Result<RegionReply, ReadError> {
+    Ok(RegionReply::of_answer(
+        query,
+        &encoded_answer(region, query)?,
+    ))
+}
+
+fn encoded_answer(region: &Region, query: &Query) -> Result<Vec<u8>, ReadError> {
+    // The trait `ReplicatedData` is released, so it takes a query in the released shape.
+    let mut query = released::first_query(query.clone()).expect("the first release has the query");
+    let answer = region.try_answer(&mut query, false, &Access::FULL)?;
+    Ok(answer.expect("a query that must not wait has an answer"))
 }
 
 /// All that must be equal in two whole copies: the snapshot, and what follows from the indexes.
@@ -571,14 +573,14 @@ pub(crate) fn content_of(region: &Region) -> Vec<u8> {
     region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     for status in region.streams() {
         codec::encode_into(&status, &mut bytes);
-        let query = RegionQuery::Newest {
+        let query = Query::Newest {
             stream: status.name,
             filter: SubjectFilter::all(),
             prefix: String::new(),
             after: None,
             limit: u32::MAX,
         };
-        codec::encode_into(&ask(region, query).expect("the copy is whole"), &mut bytes);
+        bytes.extend(encoded_answer(region, &query).expect("the copy is whole"));
     }
     bytes
 }

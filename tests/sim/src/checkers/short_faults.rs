@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_core::regions::{
-    GLOBAL, Region, RegionAnswer, RegionQuery, StreamName, SubjectFilter,
-};
+use hivemind_core::regions::{GLOBAL, Region, StreamName, SubjectFilter};
 use hivemind_core::wire::timing::Timing;
+use hivemind_records::internal::{Query, Reply};
 
-use super::{Invariant, Violation, ask_region};
+use super::{Invariant, RegionReply, Violation, ask_region};
 use crate::world::World;
 
 /// The leader last heard a voter up to one heartbeat before its fault, and notices its return at
@@ -112,7 +111,7 @@ pub(crate) fn session_ids(world: &World) -> BTreeSet<String> {
         let stream = StreamName::sessions();
         ask_region(
             region,
-            RegionQuery::Newest {
+            &Query::Newest {
                 stream,
                 filter: SubjectFilter::all(),
                 prefix: String::new(),
@@ -122,7 +121,8 @@ pub(crate) fn session_ids(world: &World) -> BTreeSet<String> {
         )
     };
     match world.region_copy().map(|(_, region)| list(&region)) {
-        Some(Ok(RegionAnswer::Records { records, .. })) => records
+        Some(Ok(RegionReply::Accepted(Reply::Page(page)))) => page
+            .records
             .iter()
             .map(|record| record.subject.as_str().to_owned())
             .collect(),

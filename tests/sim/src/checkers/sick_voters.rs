@@ -7,14 +7,10 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName,
-    Subject, SubjectFilter,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Time;
-use hivemind_records::later::{
-    LaterCommand, Session, SessionCommand, SessionId, Step, Transaction, Value,
-};
+use hivemind_records::internal::{Operation, Query, Reply};
+use hivemind_records::later::{Session, SessionCommand, SessionId, Step, Transaction, Value};
 
 use super::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::network::Slot;
@@ -81,7 +77,7 @@ impl SickVoterChecker {
     pub fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         let now = world.now();
         if let Some(reply) = self.pending.and_then(|request| world.take_reply(request)) {
-            self.handle_reply(RegionReply::of(&reply), now);
+            self.handle_reply(RegionReply::of(&self.request(), &reply), now);
         }
         let limit = world.bounds().takeover() + world.bounds().response();
         if now.since(self.succeeded_at) > limit {
@@ -117,8 +113,13 @@ impl SickVoterChecker {
 
     fn request(&self) -> RegionRequest {
         let table = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let about_session =
-            |command| RegionRequest::Later(LaterCommand::Session(command, AUTHOR.into()));
+        let about_session = |command| {
+            RegionRequest::Change(Operation::Session {
+                command,
+                author: AUTHOR.into(),
+                owner: None,
+            })
+        };
         match self.action() {
             Action::CreateSession => {
                 let name = format!("created at {:?}", self.sent_at);
@@ -136,14 +137,14 @@ impl SickVoterChecker {
                     format!("locks/{}", self.session),
                     Step::Acquire(Value::default(), self.session),
                 )];
-                RegionRequest::Later(LaterCommand::Transact(
-                    Transaction {
+                RegionRequest::Change(Operation::Transact {
+                    transaction: Transaction {
                         table,
                         steps,
                         returns_keys: false,
                     },
-                    AUTHOR.into(),
-                ))
+                    author: AUTHOR.into(),
+                })
             }
             Action::Put => {
                 let body = format!("written at {:?}", self.sent_at);
@@ -151,16 +152,16 @@ impl SickVoterChecker {
                     Subject::new(KEY).expect("a valid key"),
                     body.into(),
                 )];
-                RegionRequest::Change(RegionCommand::Write {
+                RegionRequest::Change(Operation::Write {
                     stream: table,
-                    records,
+                    records: records.into(),
                     author: AUTHOR.into(),
                     batch: None,
                 })
             }
             Action::Get => {
                 let filter = SubjectFilter::new(KEY).expect("a valid filter");
-                let query = RegionQuery::Newest {
+                let query = Query::Newest {
                     stream: table,
                     filter,
                     prefix: String::new(),
@@ -183,9 +184,10 @@ fn new_session(now: Time) -> SessionId {
 
 fn is_success(reply: &RegionReply) -> bool {
     match reply {
-        RegionReply::Result(result) => !matches!(result, RegionResult::Refused(_)),
-        RegionReply::Outcome(outcome) => outcome.failures.is_empty(),
-        RegionReply::Answer(answer) => matches!(answer, RegionAnswer::Records { .. }),
-        RegionReply::Failed | RegionReply::Unknown => false,
+        RegionReply::Accepted(Reply::Transacted { outcome, .. }) => outcome.failures.is_empty(),
+        RegionReply::Accepted(reply) => {
+            matches!(reply, Reply::Done | Reply::Written(_) | Reply::Page(_))
+        }
+        RegionReply::Refused(_) | RegionReply::Failed | RegionReply::Unknown => false,
     }
 }

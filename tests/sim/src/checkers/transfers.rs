@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::regions::{RegionAnswer, RegionResult};
+use hivemind_core::machine;
 use hivemind_core::time::Time;
+use hivemind_records::internal::Reply;
 
-use super::{CheckContext, Invariant, RegionReply, Violation};
+use super::{CheckContext, Invariant, RegionReply, RegionRequest, Violation};
 
 /// A link may carry this share of the bytes that must cross it.
 const MAX_PERCENT: u64 = 150;
@@ -33,15 +34,21 @@ pub struct Transfer {
 #[derive(Debug, Default)]
 pub struct TransferChecker {
     /// With the time of their start.
-    pending: BTreeMap<RequestId, (Transfer, Time)>,
+    pending: BTreeMap<RequestId, (RegionRequest, Transfer, Time)>,
     needed_bytes: u64,
 }
 
 impl TransferChecker {
     /// Records the start of a transfer.
-    pub fn started(&mut self, request: RequestId, transfer: Transfer, now: Time) {
+    pub fn started(
+        &mut self,
+        id: RequestId,
+        request: RegionRequest,
+        transfer: Transfer,
+        now: Time,
+    ) {
         self.needed_bytes += transfer.needed_bytes;
-        self.pending.insert(request, (transfer, now));
+        self.pending.insert(id, (request, transfer, now));
     }
 
     /// Returns the requests that have no reply yet.
@@ -56,17 +63,14 @@ impl TransferChecker {
     pub fn check_request(
         &mut self,
         at: CheckContext<'_>,
-        request: RequestId,
-        reply: Option<RegionReply>,
+        id: RequestId,
+        reply: Option<machine::Reply>,
     ) -> Result<(), Violation> {
-        let (transfer, started_at) = self.pending[&request];
-        let took = at.time.since(started_at);
-        match reply {
-            Some(
-                RegionReply::Result(RegionResult::Written { .. })
-                | RegionReply::Answer(RegionAnswer::Records { .. }),
-            ) => {
-                self.pending.remove(&request);
+        let (request, transfer, started_at) = &self.pending[&id];
+        let took = at.time.since(*started_at);
+        match reply.map(|reply| RegionReply::of(request, &reply)) {
+            Some(RegionReply::Accepted(Reply::Written(_) | Reply::Page(_))) => {
+                self.pending.remove(&id);
                 Ok(())
             }
             Some(reply) => Err(at.violation(
@@ -113,6 +117,9 @@ impl TransferChecker {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_core::message::GroupOutcome;
+    use hivemind_records::internal::Operation;
+
     use super::*;
     use crate::checkers::test_history::{at, name};
 
@@ -124,6 +131,7 @@ mod tests {
         let mut checker = TransferChecker::default();
         checker.started(
             request,
+            RegionRequest::Change(Operation::Expire {}),
             Transfer {
                 title: "a write",
                 needed_bytes: 100_000,
@@ -137,8 +145,9 @@ mod tests {
             time: Time::ZERO + time_limit * 2,
             ..at(&ship)
         };
+        let unknown = machine::Reply::GroupOutcome(GroupOutcome::Unknown);
         for result in [
-            checker.check_request(at(&ship), request, Some(RegionReply::Unknown)),
+            checker.check_request(at(&ship), request, Some(unknown)),
             checker.check_request(late, request, None),
             checker.check_link(at(&ship), 200_000, 0),
             checker.check_link(at(&ship), 110_000, 1),

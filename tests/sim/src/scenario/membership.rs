@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hivemind_core::ids::Index;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::ScenarioRun;
@@ -52,7 +52,7 @@ impl ScenarioRun<'_> {
                 .map(|node| node.slot);
             return voter.map_or(Ok(()), |voter| {
                 self.world
-                    .propose(voter, Command::AdvanceEpoch { floor })
+                    .propose(voter, ControlOperation::AdvanceEpoch { floor })
                     .map(drop)
             });
         }
@@ -66,7 +66,7 @@ impl ScenarioRun<'_> {
                 .world
                 .propose(
                     host,
-                    Command::AnnounceRestart {
+                    ControlOperation::AnnounceRestart {
                         node,
                         grace: Duration::from_secs(1),
                     },
@@ -83,7 +83,7 @@ impl ScenarioRun<'_> {
                 match restarting {
                     Some((slot, node)) => self
                         .world
-                        .propose(slot, Command::FinishRestart { node })
+                        .propose(slot, ControlOperation::FinishRestart { node })
                         .map(drop),
                     None => Ok(()),
                 }
@@ -99,7 +99,7 @@ impl ScenarioRun<'_> {
         self.world
             .propose(
                 slot,
-                Command::Leave {
+                ControlOperation::Leave {
                     node,
                     reason: LeaveReason::Requested,
                 },

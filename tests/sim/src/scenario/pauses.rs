@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::timing::Timing;
-use hivemind_records::later::{LaterCommand, MemberTie, Session, SessionCommand, SessionId};
+use hivemind_records::internal::Operation;
+use hivemind_records::later::{MemberTie, Session, SessionCommand, SessionId};
 
 use super::ScenarioRun;
 use crate::checkers::{Invariant, RegionRequest, ShortFaultChecker, Violation, session_ids};
@@ -72,8 +73,11 @@ impl ScenarioRun<'_> {
                     .view()
                     .map(|view| MemberTie::new(view.node, &view.cluster_state));
                 let create = SessionCommand::Create(session_of(slot), Session::default(), tie);
-                let request =
-                    RegionRequest::Later(LaterCommand::Session(create, "simulated".into()));
+                let request = RegionRequest::Change(Operation::Session {
+                    command: create,
+                    author: "simulated".into(),
+                    owner: None,
+                });
                 self.world
                     .send_region_request(self.world.leader().unwrap_or(Slot(0)), request)?;
                 self.wait_until(CHECK_INTERVAL, |world| has_session(world, slot))?;

@@ -7,9 +7,9 @@ use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{RegionCommand, Revision, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{Revision, StreamConfig, StreamName, Subject};
 use hivemind_core::time::{Time, Timestamp};
-use hivemind_records::internal::{ChunkSize, Piece, Request as _, requests, wire};
+use hivemind_records::internal::{ChunkSize, Operation, Piece, Request as _, requests, wire};
 use hivemind_records::later::{QueuedBatch, QueuedEvent};
 
 use super::{POLL_INTERVAL, ScenarioRun};
@@ -110,7 +110,7 @@ impl Queue {
         let bytes = piece.bytes.len() as u64;
         let request = world.send_unchecked_request(
             self.host,
-            RegionRequest::Operation(requests::WriteQueuedChunk { batch, piece }.into()),
+            RegionRequest::Change(requests::WriteQueuedChunk { batch, piece }.into()),
         )?;
         self.transfer.sent = request.map(|request| SentPiece {
             request,
@@ -134,7 +134,7 @@ impl ScenarioRun<'_> {
         // The region gets its voters after the cluster.
         self.run_for(CONTACT)?;
         self.world.write_back_caches();
-        let create = RegionCommand::ConfigureStream {
+        let create = Operation::ConfigureStream {
             stream: log(),
             config: StreamConfig::log(None),
             is_new: true,

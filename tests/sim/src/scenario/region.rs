@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use hivemind_core::ids::NodeId;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::{ScenarioRun, node_name};
 use crate::checkers::{Invariant, Violation};
@@ -40,7 +40,7 @@ impl ScenarioRun<'_> {
         let creator = self.world.leader().unwrap_or(Slot(0));
         self.world.propose(
             creator,
-            Command::CreateRegion {
+            ControlOperation::CreateRegion {
                 name: region_name(),
                 voters: VOTERS,
             },

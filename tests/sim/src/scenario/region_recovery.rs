@@ -8,7 +8,7 @@ use std::time::Duration;
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionInfo;
 
 use super::{ScenarioRun, node_name};
@@ -108,7 +108,7 @@ impl ScenarioRun<'_> {
             let creator = self.world.leader().unwrap_or(Slot(0));
             self.world.propose(
                 creator,
-                Command::CreateRegion {
+                ControlOperation::CreateRegion {
                     name: region_name(),
                     voters: VOTERS,
                 },
@@ -164,7 +164,9 @@ impl ScenarioRun<'_> {
         lost.iter().for_each(|voter| self.world.kill(*voter));
         self.run_for(NOTICE_TIME)?;
         let recovered = self.recover_region()?;
-        if let Some(recovered) = recovered.filter(|_| self.rng.below(2) == 0) {
+        if let Some(recovered) = recovered
+            && self.rng.below(2) == 0
+        {
             let pause = self.rng.duration_below(Duration::from_millis(500));
             self.run_for(pause)?;
             self.world.kill(recovered);

@@ -5,14 +5,13 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionCommand, RegionQuery, StreamName, Subject, SubjectFilter,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject, SubjectFilter};
 use hivemind_core::rng::Rng;
+use hivemind_records::internal::{Operation, Query};
 
 use super::{POLL_INTERVAL, ScenarioRun};
 use crate::bandwidth::{MAX_QUEUED_BYTES, SlowLink};
-use crate::checkers::{RegionReply, RegionRequest, Transfer, TransferChecker, Violation};
+use crate::checkers::{RegionRequest, Transfer, TransferChecker, Violation};
 use crate::network::Slot;
 
 /// The nodes measure their new links within this time, and replace a leader that is too far away.
@@ -116,9 +115,9 @@ fn write(key: &str, bytes: u64, rng: &mut Rng) -> RegionRequest {
         .flat_map(|_| rng.next().to_le_bytes())
         .collect();
     let record = NewRecord::new(Subject::new(key).expect("a valid key"), body.into());
-    RegionRequest::Change(RegionCommand::Write {
+    RegionRequest::Change(Operation::Write {
         stream: table(),
-        records: vec![record],
+        records: [record].into(),
         author: "simulated".into(),
         batch: None,
     })
@@ -126,7 +125,7 @@ fn write(key: &str, bytes: u64, rng: &mut Rng) -> RegionRequest {
 
 fn read(key: &str) -> RegionRequest {
     let filter = SubjectFilter::new(key).expect("a valid key");
-    let query = RegionQuery::Newest {
+    let query = Query::Newest {
         stream: table(),
         filter,
         prefix: String::new(),
@@ -227,9 +226,9 @@ impl ScenarioRun<'_> {
     ) -> Result<RequestId, Violation> {
         let id = self
             .world
-            .send_region_request(setup.client, request)?
+            .send_region_request(setup.client, request.clone())?
             .expect("this scenario stops no process");
-        checker.started(id, transfer, self.world.now());
+        checker.started(id, request, transfer, self.world.now());
         Ok(id)
     }
 
@@ -275,10 +274,7 @@ impl ScenarioRun<'_> {
                 checker.check_link(self.world.context(slot), bytes, bandwidth.overflows())?;
             }
             for request in checker.pending() {
-                let reply = self
-                    .world
-                    .take_reply(request)
-                    .map(|reply| RegionReply::of(&reply));
+                let reply = self.world.take_reply(request);
                 checker.check_request(self.world.context(setup.client), request, reply)?;
             }
         }

@@ -8,7 +8,8 @@ use hivemind_core::ids::{GroupId, Index, NodeId, Position, RequestId};
 use hivemind_core::machine::Reply;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::Outcome;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Event, VotingStatus};
 
 use super::{PendingRequest, World};
@@ -54,7 +55,7 @@ impl World {
         match action {
             RegisterOperation::Raise(seq) => self.propose(
                 slot,
-                Command::UpdateAddresses {
+                ControlOperation::UpdateAddresses {
                     node: member.node,
                     seq,
                     addresses: member.addresses.clone(),
@@ -77,7 +78,7 @@ impl World {
         let Some(own) = own else { return Ok(None) };
         self.propose(
             slot,
-            Command::UpdateAddresses {
+            ControlOperation::UpdateAddresses {
                 node: own.node,
                 seq: own.address_seq + 1,
                 addresses: own.addresses.clone(),
@@ -240,7 +241,7 @@ impl World {
             addresses,
         } = event
         {
-            let command = Command::UpdateAddresses {
+            let command = ControlOperation::UpdateAddresses {
                 node: *node,
                 seq: *seq,
                 addresses: addresses.clone(),
@@ -280,7 +281,7 @@ impl World {
     }
 
     /// Returns how many voters have the command on disk that led to the event at a position.
-    fn replicas_of(&self, position: Position, command: &Command) -> Replicas {
+    fn replicas_of(&self, position: Position, command: &ControlOperation) -> Replicas {
         let cluster_state = &self
             .checkers
             .history

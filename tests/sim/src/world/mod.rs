@@ -464,20 +464,17 @@ impl World {
         self.handle_input(slot, MachineInput::PortsTried(Arc::new(probes)), None)
     }
 
-    /// Makes a node propose a command. `None` if no process runs, or if it is paused.
+    /// Makes a node propose an operation. `None` if no process runs, or if it is paused.
     ///
     /// # Errors
     /// A violation that a checker found.
     pub fn propose(
         &mut self,
         slot: Slot,
-        operation: impl Into<ControlOperation>,
+        operation: ControlOperation,
     ) -> Result<Option<RequestId>, Violation> {
         self.send_request(slot, RequestPurpose::Propose, |request| {
-            MachineInput::Propose {
-                request,
-                operation: operation.into(),
-            }
+            MachineInput::Propose { request, operation }
         })
     }
 

@@ -5,13 +5,11 @@ mod comparisons;
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput};
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Region, StreamName, Subject};
 use hivemind_core::storage::{RaftWrite, Write};
-use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
+use hivemind_records::internal::{Operation, wire};
 
 use super::{RequestPurpose, World};
 use crate::checkers::{CheckContext, Violation};
@@ -37,9 +35,9 @@ impl World {
             body.clone(),
         )];
         let stream = StreamName::new(DEFAULT_TABLE).expect("a valid name");
-        let command = codec::encode(&RegionCommand::Write {
+        let command = wire::encode_operation(&Operation::Write {
             stream,
-            records,
+            records: records.into(),
             author: "operator".into(),
             batch: None,
         })

@@ -8,20 +8,16 @@ use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{Index, NodeId, RequestId};
 use hivemind_core::internal::{AppliedState, applied_state};
 use hivemind_core::machine::{MachineInput, Reply};
-use hivemind_core::regions::{
-    ConsumerStatus, GLOBAL, Region, RegionAnswer, RegionQuery, Revision, StreamName, Subject,
-};
+use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, Revision, StreamName, Subject};
 use hivemind_core::time::Time;
-use hivemind_core::wire::codec;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{Query, wire};
-use hivemind_records::later;
+use hivemind_records::internal::{self, Query, wire};
 
 use super::{RequestPurpose, World};
 use crate::checkers::{
-    CheckContext, ConsumerChecker, RecordHistory, RegionChecker, RegionRequest, Replicas,
-    Violation, ask_region, content_of,
+    CheckContext, ConsumerChecker, RecordHistory, RegionChecker, RegionReply, RegionRequest,
+    Replicas, Violation, ask_region, content_of,
 };
 use crate::network::Slot;
 use crate::node::SimNode;
@@ -83,17 +79,7 @@ impl World {
     ) -> Result<Option<RequestId>, Violation> {
         let group = self.region;
         self.send_request(slot, RequestPurpose::UseRegion, |id| match request {
-            RegionRequest::Change(command) => MachineInput::ProposeToGroup {
-                request: id,
-                group,
-                command: codec::encode(&command).into(),
-            },
-            RegionRequest::Later(command) => MachineInput::ProposeToGroup {
-                request: id,
-                group,
-                command: later::encode(&command).into(),
-            },
-            RegionRequest::Operation(operation) => MachineInput::ProposeToGroup {
+            RegionRequest::Change(operation) => MachineInput::ProposeToGroup {
                 request: id,
                 group,
                 command: wire::encode_operation(&operation).into(),
@@ -104,7 +90,7 @@ impl World {
             } => MachineInput::QueryGroup {
                 request: id,
                 group,
-                query: codec::encode(&query).into(),
+                query: wire::encode_query(&query).into(),
                 is_linearizable,
             },
         })
@@ -272,13 +258,13 @@ impl World {
         let (_, region) = self.region_copy()?;
         match ask_region(
             &region,
-            RegionQuery::Consumers {
+            &Query::Consumers {
                 stream: stream.clone(),
             },
         )
         .ok()?
         {
-            RegionAnswer::Consumers(consumers) => consumers
+            RegionReply::Accepted(internal::Reply::Consumers(consumers)) => consumers
                 .into_iter()
                 .find(|status| status.name == *consumer),
             _ => None,
@@ -303,12 +289,12 @@ impl World {
         };
         let failed = match ask_region(
             &region,
-            RegionQuery::FailedRecords {
+            &Query::FailedRecords {
                 stream: stream.clone(),
                 consumer: consumer.clone(),
             },
         ) {
-            Ok(RegionAnswer::FailedRecords(failed)) => failed,
+            Ok(RegionReply::Accepted(internal::Reply::FailedRecords(failed))) => failed,
             // The check waits for the repair.
             _ => {
                 self.checkers.regions.consumers = checker;
@@ -316,11 +302,14 @@ impl World {
             }
         };
         let exists = |revision| {
-            let query = RegionQuery::Exact {
+            let query = Query::Exact {
                 stream: stream.clone(),
                 revisions: vec![revision],
             };
-            matches!(ask_region(&region, query), Ok(RegionAnswer::Records { records, .. }) if !records.is_empty())
+            match ask_region(&region, &query) {
+                Ok(RegionReply::Accepted(internal::Reply::Page(page))) => !page.records.is_empty(),
+                _ => false,
+            }
         };
         let checked = checker.check_floor(
             self.context(slot),

@@ -3,10 +3,10 @@
 //! clients use a new key after a few operations.
 
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
-    Revision, StreamName, Subject, SubjectFilter,
+    DEFAULT_TABLE, NewRecord, Revision, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
+use hivemind_records::internal::{self, Query, Refusal, Reply};
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::region_clients::Connection;
 use hivemind_sim::world::World;
@@ -109,15 +109,15 @@ impl KeyClients {
             _ => (Operation::Get, None),
         };
         let request = match record {
-            Some(record) => RegionRequest::Change(RegionCommand::Write {
+            Some(record) => RegionRequest::Change(internal::Operation::Write {
                 stream,
-                records: vec![record],
+                records: [record].into(),
                 author: "simulated".into(),
                 batch: None,
             }),
             None => {
                 let filter = SubjectFilter::new(&key).expect("a valid filter");
-                let query = RegionQuery::Newest {
+                let query = Query::Newest {
                     stream,
                     filter,
                     prefix: String::new(),
@@ -146,23 +146,19 @@ impl KeyClients {
         };
         let (number, operation) = client.pending.take().expect("a reply has a request");
         let response = match reply {
-            RegionReply::Result(RegionResult::Written { written, .. })
-                if operation == Operation::Delete =>
-            {
+            RegionReply::Accepted(Reply::Written(written)) if operation == Operation::Delete => {
                 client.known = None;
                 Response::Deleted {
-                    existed: written > 0,
+                    existed: written.count > 0,
                 }
             }
-            RegionReply::Result(RegionResult::Written { first, .. }) => {
-                client.known = Some((number, first));
+            RegionReply::Accepted(Reply::Written(written)) => {
+                client.known = Some((number, written.first));
                 Response::Written
             }
-            RegionReply::Result(RegionResult::Refused(RegionError::Conflict { .. })) => {
-                Response::Conflict
-            }
-            RegionReply::Answer(RegionAnswer::Records { records, .. }) => {
-                client.known = records.first().map(|record| {
+            RegionReply::Refused(Refusal::Conflict { .. }) => Response::Conflict,
+            RegionReply::Accepted(Reply::Page(page)) => {
+                client.known = page.records.first().map(|record| {
                     (
                         String::from_utf8_lossy(&record.body)
                             .parse()

@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::injected_bug::InjectedBug;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, StreamName, Subject,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject};
 use hivemind_core::settings::Settings;
+use hivemind_records::internal::Operation;
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::fault_profile::FaultProfile;
 use hivemind_sim::network::Slot;
@@ -59,9 +58,9 @@ fn run(injected_bug: Option<InjectedBug>) -> Result<(), Violation> {
             vec![number; WRITE_BYTES].into(),
         );
         let stream = StreamName::new(DEFAULT_TABLE).expect("valid");
-        let command = RegionCommand::Write {
+        let command = Operation::Write {
             stream,
-            records: vec![record],
+            records: [record].into(),
             author: "test".into(),
             batch: None,
         };
@@ -73,12 +72,7 @@ fn run(injected_bug: Option<InjectedBug>) -> Result<(), Violation> {
     let replies = requests
         .into_iter()
         .filter_map(|request| world.take_reply(request));
-    let written = replies.filter(|reply| {
-        matches!(
-            RegionReply::of(reply),
-            RegionReply::Result(RegionResult::Written { .. })
-        )
-    });
+    let written = replies.filter(|reply| RegionReply::of_change(reply).is_written());
     assert_eq!(written.count(), usize::from(WRITES));
     assert!(world.has_latest_region(world.node(late)));
     Ok(())

@@ -14,7 +14,8 @@ use std::time::Duration;
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::machine::Phase;
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_sim::cluster::{NodeSpec, SimCluster, SimClusterOptions};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::node::NodeKind;
@@ -118,7 +119,7 @@ fn ids(cluster: &SimCluster) -> Vec<NodeId> {
 
 /// Commits a command, with retries. Use it only for commands that may be committed twice. A voter
 /// that has just restarted may not know a leader yet, and a request to a killed leader may be lost.
-fn commit(cluster: &mut SimCluster, at: &str, command: Command) {
+fn commit(cluster: &mut SimCluster, at: &str, command: ControlOperation) {
     for _ in 0..20 {
         match cluster.propose(at, command.clone()).expect("it runs") {
             Outcome::Committed { .. } => return,

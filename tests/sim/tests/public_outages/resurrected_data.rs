@@ -5,7 +5,7 @@
 //! that were evicted. No other node may show any of that, and the returning node must drop it at
 //! once.
 
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_sim::cluster::{NodeSpec, SimCluster};
 use hivemind_sim::node::NodeKind;
@@ -20,7 +20,7 @@ fn change_cluster(cluster: &mut SimCluster) {
     commit(
         cluster,
         "voter1",
-        Command::Leave {
+        ControlOperation::Leave {
             node: evicted,
             reason: LeaveReason::Evicted,
         },
@@ -41,7 +41,7 @@ fn change_cluster(cluster: &mut SimCluster) {
     }
     cluster.run_for(seconds(60)).expect("nothing breaks");
     let floor = cluster.read("voter1").expect("a quorum").index.next();
-    commit(cluster, "voter1", Command::AdvanceEpoch { floor });
+    commit(cluster, "voter1", ControlOperation::AdvanceEpoch { floor });
     cluster.run_for(seconds(3_600)).expect("nothing breaks");
 }
 

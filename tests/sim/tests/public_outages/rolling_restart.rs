@@ -6,12 +6,12 @@
 //! fell, and the databases were overloaded.
 //!
 //! Here a node that announces a restart stays a member until it is back
-//! (`Command::AnnounceRestart`). A node that is silent for less than the suspicion time is not even
+//! (`ControlOperation::AnnounceRestart`). A node that is silent for less than the suspicion time is not even
 //! probed by others. The configs of a restarting host stay active.
 
 use std::time::Duration;
 
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_sim::cluster::SimCluster;
 
 use super::{
@@ -66,7 +66,7 @@ fn a_node_that_announces_a_restart_keeps_its_id() {
         commit(
             &mut cluster,
             node,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node: id,
                 grace: seconds(60),
             },
@@ -110,7 +110,7 @@ fn a_quarter_of_the_nodes_can_restart_at_once() {
             commit(
                 &mut cluster,
                 node,
-                Command::AnnounceRestart {
+                ControlOperation::AnnounceRestart {
                     node: id,
                     grace: seconds(60),
                 },

@@ -6,7 +6,7 @@
 //! version.
 
 use hivemind_core::ids::Seq;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_sim::cluster::SimCluster;
 use hivemind_sim::roles;
@@ -110,7 +110,7 @@ fn removing_an_old_membership_removes_no_answer_of_the_new_one() {
         })
         .expect("they do");
     // Evicting the old membership again is refused and changes nothing.
-    let again = Command::Leave {
+    let again = ControlOperation::Leave {
         node: former,
         reason: LeaveReason::Evicted,
     };
@@ -130,7 +130,11 @@ fn removing_old_events_removes_no_answers() {
     cluster.isolate(&["dns2"]).expect("it is there");
     for round in 1..=4 {
         let floor = cluster.read("voter1").expect("a quorum").index;
-        commit(&mut cluster, "voter1", Command::AdvanceEpoch { floor });
+        commit(
+            &mut cluster,
+            "voter1",
+            ControlOperation::AdvanceEpoch { floor },
+        );
         cluster
             .publish("web1", roles::host_sections(1, round))
             .expect("it is published");

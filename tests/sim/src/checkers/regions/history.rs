@@ -8,13 +8,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::regions::{
-    RUNS_STREAM, ReadStart, Record, Region, RegionAnswer, RegionQuery, Revision, StreamName,
-    Subject, SubjectFilter,
+    RUNS_STREAM, ReadStart, Record, Region, Revision, StreamName, Subject, SubjectFilter,
 };
-
 use hivemind_core::time::Time;
+use hivemind_records::internal::{Query, Reply};
 
-use super::ask;
+use super::{RegionReply, ask};
 use crate::checkers::Replicas;
 
 /// A recovery raises the revision of a region by this much.
@@ -111,7 +110,8 @@ impl RecordHistory {
             return Ok(());
         }
         let former = self.former.take();
-        let Ok(RegionAnswer::Streams(streams)) = ask(region, RegionQuery::Streams) else {
+        let Ok(RegionReply::Accepted(Reply::Streams(streams))) = ask(region, &Query::Streams {})
+        else {
             return Ok(());
         };
         let names: BTreeSet<StreamName> = streams.into_iter().map(|status| status.name).collect();
@@ -127,26 +127,23 @@ impl RecordHistory {
             let mut records = Vec::new();
             let mut position = Some(self.last);
             while let Some(from) = position.map(ReadStart::After) {
-                let query = RegionQuery::Records {
+                let query = Query::Records {
                     stream: stream.clone(),
                     filter: SubjectFilter::all(),
                     from,
                     limit: u32::MAX,
                     wait: false,
                 };
-                let RegionAnswer::Records {
-                    records: page,
-                    has_more,
-                    ..
-                } = ask(region, query).expect("new records are readable")
+                let RegionReply::Accepted(Reply::Page(page)) =
+                    ask(region, &query).expect("new records are readable")
                 else {
                     break;
                 };
-                position = page
-                    .last()
-                    .filter(|_| has_more)
-                    .map(|record| record.revision);
-                records.extend(page);
+                position = match page.records.last() {
+                    Some(last) if page.has_more => Some(last.revision),
+                    _ => None,
+                };
+                records.extend(page.records);
             }
             for record in &records {
                 self.unseen.remove(&record.revision);
@@ -170,11 +167,10 @@ impl RecordHistory {
                     }
                 }
                 // The region itself deletes subjects whose lifetime has ended.
-                let ended = history
-                    .newest(&record.subject, record.revision)
-                    .filter(|_| record.is_deletion && record.author.is_empty());
-                if let Some((ended, end)) =
-                    ended.and_then(|ended| Some((ended, *self.lifetimes.get(&ended.revision)?)))
+                if record.is_deletion
+                    && record.author.is_empty()
+                    && let Some(ended) = history.newest(&record.subject, record.revision)
+                    && let Some(&end) = self.lifetimes.get(&ended.revision)
                     && end > now
                 {
                     return Err(format!(
@@ -369,7 +365,10 @@ impl RecordHistory {
         after: Revision,
         through: Revision,
     ) -> Vec<&Record> {
-        let Some(history) = self.streams.get(stream).filter(|_| after < through) else {
+        if after >= through {
+            return Vec::new();
+        }
+        let Some(history) = self.streams.get(stream) else {
             return Vec::new();
         };
         let after = after.max(history.deleted_at(through));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_core::time::Time;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 
 use crate::checkers::Violation;
 use crate::network::Slot;
@@ -25,7 +25,7 @@ pub(in crate::scenario) struct CaKeyAnnouncer {
 impl CaKeyAnnouncer {
     pub(in crate::scenario) fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         let now = world.now();
-        let announcements: Vec<(Slot, Command)> = world
+        let announcements: Vec<(Slot, ControlOperation)> = world
             .nodes()
             .iter()
             .filter_map(|node| Some((node.slot, announcement(node)?)))
@@ -46,10 +46,11 @@ impl CaKeyAnnouncer {
 
 /// Returns the announcement that a voter should make, as far as it knows: that it holds the next CA
 /// key, or else the current one, once another voter holds it.
-fn announcement(node: &SimNode) -> Option<Command> {
-    let view = node
-        .view()
-        .filter(|_| node.kind == NodeKind::Voter && node.process.is_some())?;
+fn announcement(node: &SimNode) -> Option<ControlOperation> {
+    if node.kind != NodeKind::Voter || node.process.is_none() {
+        return None;
+    }
+    let view = node.view()?;
     let cluster_state = &view.cluster_state;
     let trust = view.cluster_state.trusted_cas();
     let others = || {
@@ -69,7 +70,7 @@ fn announcement(node: &SimNode) -> Option<Command> {
         .find(|wanted| others().any(|held| held == *wanted))?;
     let is_new = cluster_state.raft_members().contains_key(&view.node)
         && trust.ca_key_held_by(view.node) != Some(ca_key);
-    is_new.then_some(Command::ReportCaKey {
+    is_new.then_some(ControlOperation::ReportCaKey {
         node: view.node,
         authority: ca_key,
     })

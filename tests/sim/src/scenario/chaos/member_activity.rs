@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::Index;
 use hivemind_core::machine::HaltReason;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::{is_running, is_running_voter};
@@ -164,19 +164,17 @@ impl ScenarioRun<'_> {
         let (Some(host), Some(by)) = (host, by) else {
             return Ok(());
         };
-        let Some(node) = self
-            .world
-            .node(host)
-            .id()
-            .filter(|_| self.slots(is_running_host).len() > 4)
-        else {
+        if self.slots(is_running_host).len() <= 4 {
+            return Ok(());
+        }
+        let Some(node) = self.world.node(host).id() else {
             return Ok(());
         };
         self.chaos.stays_stopped.insert(host);
         self.world
             .propose(
                 by,
-                Command::Leave {
+                ControlOperation::Leave {
                     node,
                     reason: LeaveReason::Evicted,
                 },
@@ -201,7 +199,7 @@ impl ScenarioRun<'_> {
         };
         let floor = Index(last.0.saturating_sub(self.rng.below(4)));
         self.world
-            .propose(slot, Command::AdvanceEpoch { floor })
+            .propose(slot, ControlOperation::AdvanceEpoch { floor })
             .map(drop)
     }
 
@@ -214,7 +212,7 @@ impl ScenarioRun<'_> {
         };
         self.world.propose(
             slot,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: Duration::from_secs(20),
             },

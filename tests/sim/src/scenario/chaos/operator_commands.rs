@@ -10,7 +10,7 @@ use hivemind_core::ids::{Digest256, NodeId, PublicKey};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::access::{Credential, CredentialId, Label, NodePermissions, Right};
 use hivemind_core::wire::certificate_authority::{CertificateBytes, NextCa};
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 
 use super::is_running_voter;
@@ -30,12 +30,10 @@ impl ScenarioRun<'_> {
     /// Sometimes sends a command to a random voter, about itself or another one.
     pub(super) fn run_operator(&mut self) -> Result<(), Violation> {
         let voters = self.slots(is_running_voter);
-        let Some(rng) = self
-            .chaos
-            .operator_rng
-            .as_mut()
-            .filter(|_| !voters.is_empty())
-        else {
+        if voters.is_empty() {
+            return Ok(());
+        }
+        let Some(rng) = &mut self.chaos.operator_rng else {
             return Ok(());
         };
         if rng.below(ACTS_ONE_IN) > 0 {
@@ -50,14 +48,14 @@ impl ScenarioRun<'_> {
             return Ok(());
         };
         let command = match choice {
-            0 | 1 => Command::RemoveVoter { node },
-            2 => Command::AddVoter { node },
-            3 => Command::TransferLeadership { target: Some(node) },
-            4 => Command::TransferLeadership { target: None },
+            0 | 1 => ControlOperation::RemoveVoter { node },
+            2 => ControlOperation::AddVoter { node },
+            3 => ControlOperation::TransferLeadership { target: Some(node) },
+            4 => ControlOperation::TransferLeadership { target: None },
             5 => credential_command(random, self.world.node(proposer)),
             _ => ca_command(random, node, self.world.node(proposer)),
         };
-        if matches!(command, Command::RemoveVoter { .. }) {
+        if matches!(command, ControlOperation::RemoveVoter { .. }) {
             self.chaos.voter_removal_until =
                 Some(self.world.now() + self.settings().raft.proposal_timeout);
         }
@@ -67,13 +65,13 @@ impl ScenarioRun<'_> {
 
 /// Returns a command that creates a token or credential, or revokes a credential that the proposer
 /// knows.
-fn credential_command(random: u64, proposer: &SimNode) -> Command {
+fn credential_command(random: u64, proposer: &SimNode) -> ControlOperation {
     let known = proposer
         .view()
         .and_then(|view| view.cluster_state.credentials().keys().next().copied());
     let hash = Digest256(bytes_of(random));
     match (random % 3, known) {
-        (0, Some(id)) => Command::RevokeCredential { id },
+        (0, Some(id)) => ControlOperation::RevokeCredential { id },
         (0 | 1, _) => {
             let credential = Credential {
                 label: label(),
@@ -81,7 +79,7 @@ fn credential_command(random: u64, proposer: &SimNode) -> Command {
                 right: Some(Right::Read),
                 grants: Grants::default(),
             };
-            Command::CreateCredential {
+            ControlOperation::CreateCredential {
                 id: CredentialId(random),
                 credential,
             }
@@ -89,7 +87,7 @@ fn credential_command(random: u64, proposer: &SimNode) -> Command {
         _ => {
             let id = PublicKey(hash.0);
             let permissions = NodePermissions::default();
-            Command::CreateToken {
+            ControlOperation::CreateToken {
                 id,
                 label: label(),
                 permissions,
@@ -105,24 +103,24 @@ fn label() -> Label {
 }
 
 /// Returns the next step of a CA rotation, as far as the proposer knows.
-fn ca_command(random: u64, holder: NodeId, proposer: &SimNode) -> Command {
+fn ca_command(random: u64, holder: NodeId, proposer: &SimNode) -> ControlOperation {
     let trust = proposer
         .view()
         .map(|view| view.cluster_state.trusted_cas().clone())
         .unwrap_or_default();
     let certificate = |number: u64| CertificateBytes::new(&bytes_of(number)).expect("32 bytes");
     let present = trust.current().cloned().unwrap_or_else(|| certificate(0));
-    let report_key = |held: &CertificateBytes| Command::ReportCaKey {
+    let report_key = |held: &CertificateBytes| ControlOperation::ReportCaKey {
         node: holder,
         authority: held.digest(),
     };
     match (trust.former(), trust.next()) {
-        (Some(_), _) => Command::RetireCa { early: true },
+        (Some(_), _) => ControlOperation::RetireCa { early: true },
         (None, Some(next)) => report_key(&next.certificate),
         (None, None) if trust.ca_key_held_by(holder) != Some(present.digest()) => {
             report_key(&present)
         }
-        (None, None) => Command::AnnounceCa {
+        (None, None) => ControlOperation::AnnounceCa {
             present,
             next: NextCa {
                 certificate: certificate(random),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Run, RunCommand};
 use hivemind_core::wire::access::{Credential, CredentialId, Label, PresentedSecret};
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::run::{MethodName, Rollout, RunId, RunSpec, SignedRun, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
@@ -115,7 +115,7 @@ impl ScenarioRun<'_> {
                 operators.credential += 1;
                 operators.revoking.push(id);
                 self.world
-                    .propose(voter, Command::RevokeCredential { id })
+                    .propose(voter, ControlOperation::RevokeCredential { id })
                     .map(drop)
             }
             (0..4, _) if !has_credential => {
@@ -128,7 +128,7 @@ impl ScenarioRun<'_> {
                     grants: Grants::everything(),
                 };
                 self.world
-                    .propose(voter, Command::CreateCredential { id, credential })
+                    .propose(voter, ControlOperation::CreateCredential { id, credential })
                     .map(drop)
             }
             (4, Some(run)) => self
@@ -155,11 +155,10 @@ impl ScenarioRun<'_> {
                 spec.rollout = rollout_of(operators.nonce);
                 let run = self.world.sign_run(operators.nonce, spec, &targets);
                 let credential = (has_credential && self.rng.below(2) == 0).then_some(id);
-                let through = self
-                    .random_slots(1, is_running)
-                    .pop()
-                    .filter(|_| credential.is_some())
-                    .unwrap_or(voter);
+                let through = match self.random_slots(1, is_running).pop() {
+                    Some(slot) if credential.is_some() => slot,
+                    _ => voter,
+                };
                 let command = RunCommand::Send {
                     run,
                     targets,

@@ -3,11 +3,9 @@
 
 use std::time::Duration;
 
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionCommand, RegionResult, StreamConfig, StreamName, Subject,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamConfig, StreamName, Subject};
 use hivemind_core::rng::Rng;
-use hivemind_records::later::LaterCommand;
+use hivemind_records::internal::{Operation, Reply};
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;
@@ -42,7 +40,7 @@ impl ArchiveWriter {
 
     pub(super) fn act(&mut self, world: &mut World) -> Result<(), Violation> {
         if self.connection.take_reply(world, &mut self.rng)
-            == Some(RegionReply::Result(RegionResult::Done))
+            == Some(RegionReply::Accepted(Reply::Done))
         {
             self.unprepared.pop();
         }
@@ -52,7 +50,7 @@ impl ArchiveWriter {
         let request = match (self.unprepared.last(), self.rng.below(40)) {
             (Some(name), _) => self.draw_limits(name),
             (None, 0) => self.draw_limits(TABLE),
-            (None, 1) => RegionRequest::Later(LaterCommand::KeepVersions {
+            (None, 1) => RegionRequest::Change(Operation::KeepVersions {
                 stream: stream(TABLE),
                 versions: self.rng.below(3) as u32,
             }),
@@ -61,7 +59,7 @@ impl ArchiveWriter {
                 let records = (first..=first + self.rng.below(4))
                     .map(|key| self.draw_record(key))
                     .collect();
-                RegionRequest::Change(RegionCommand::Write {
+                RegionRequest::Change(Operation::Write {
                     stream: stream(TABLE),
                     records,
                     author: "simulated".into(),
@@ -75,13 +73,14 @@ impl ArchiveWriter {
 
     fn draw_limits(&mut self, name: &str) -> RegionRequest {
         let max_records = Some(MIN_HISTORY << self.rng.below(3));
-        let max_age_ms = Some(MAX_LIFETIME_MS >> self.rng.below(3)).filter(|_| name == TABLE);
+        let age_ms = MAX_LIFETIME_MS >> self.rng.below(3);
+        let max_age_ms = if name == TABLE { Some(age_ms) } else { None };
         let config = StreamConfig {
             max_records,
             max_age_ms,
             ..StreamConfig::table()
         };
-        RegionRequest::Change(RegionCommand::ConfigureStream {
+        RegionRequest::Change(Operation::ConfigureStream {
             stream: stream(name),
             config,
             is_new: false,

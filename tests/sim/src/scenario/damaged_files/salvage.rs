@@ -2,7 +2,7 @@
 //! must be whole and equal.
 
 use hivemind_core::regions::{Region, Revision, StreamName};
-use hivemind_records::later::LaterCommand;
+use hivemind_records::internal::Operation;
 use hivemind_records::repair::Loss;
 use hivemind_records::store::Files as _;
 
@@ -87,12 +87,9 @@ impl ScenarioRun<'_> {
         damaged: &StreamName,
     ) -> Result<(), Violation> {
         // The loss must also survive a restart, or a catch-up.
-        let restarting = self
-            .rng
-            .sample(voters, 1)
-            .pop()
-            .filter(|_| self.rng.below(2) == 0);
-        if let Some(slot) = restarting {
+        if let Some(slot) = self.rng.sample(voters, 1).pop()
+            && self.rng.below(2) == 0
+        {
             self.world.kill(slot);
             let absence = self.millis(0, 4_000);
             self.run_for(absence)?;
@@ -133,18 +130,18 @@ impl ScenarioRun<'_> {
                 let entries = state_of(backup)
                     .entries_for_salvage(&stream, &mut revisions)
                     .expect("the backup is whole");
-                LaterCommand::RestoreLost { stream, entries }
+                Operation::RestoreLost { stream, entries }
             }
             None => {
                 self.world
                     .expect_given_up(stream.clone(), revisions.clone());
-                LaterCommand::GiveUpLost { stream, revisions }
+                Operation::GiveUpLost { stream, revisions }
             }
         };
         self.world.count_incidents(Incident::Salvage, 1);
         let slot = self.rng.sample(voters, 1)[0];
         self.world
-            .send_region_request(slot, RegionRequest::Later(command))
+            .send_region_request(slot, RegionRequest::Change(command))
             .map(drop)
     }
 }
