@@ -43,14 +43,11 @@ pub(crate) fn syslog(datagram: &[u8]) -> bool {
     );
     // In RFC 5424, a first byte order mark only says that the text is UTF-8.
     let text = message.exact_text();
-    let unmarked = text
-        .strip_prefix("\u{feff}".as_bytes())
-        .filter(|_| message.header_base64.is_none());
-    assert_eq!(
-        forwarded.exact_text(),
-        unmarked.unwrap_or(&text),
-        "{message:?}"
-    );
+    let unmarked = match text.strip_prefix("\u{feff}".as_bytes()) {
+        Some(rest) if message.header_base64.is_none() => rest,
+        _ => &text[..],
+    };
+    assert_eq!(forwarded.exact_text(), unmarked, "{message:?}");
     message.program.is_some()
 }
 

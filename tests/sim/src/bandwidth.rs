@@ -291,7 +291,10 @@ impl Bandwidth {
         }
         if frame.sent_bytes == frame.bytes.len() {
             channel.bytes -= frame.bytes.len();
-            packet.completed_frame = channel.frames.pop_front().filter(|_| !is_lost);
+            let completed = channel.frames.pop_front();
+            if !is_lost {
+                packet.completed_frame = completed;
+            }
         }
         self.queues.insert((from, to), queue);
         Some(packet)

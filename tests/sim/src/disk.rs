@@ -246,10 +246,10 @@ impl SimDisk {
             .raft_logs
             .get(&group)
             .is_some_and(|log| log.snapshot.is_some());
-        self.named_files
-            .get(&group)
-            .filter(|_| has_snapshot)
-            .map_or(&[], Vec::as_slice)
+        if !has_snapshot {
+            return &[];
+        }
+        self.named_files.get(&group).map_or(&[], Vec::as_slice)
     }
 
     /// Returns a file that a durable snapshot names, and that the node has deleted.

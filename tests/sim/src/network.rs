@@ -261,9 +261,10 @@ impl Network {
     /// Returns the boot count of the process that a frame would reach, or `None` if the link is cut
     /// or a process is down.
     fn reachable_process(&self, from: Slot, to: Slot) -> Option<u32> {
-        self.endpoints[to.index()].boot_count.filter(|_| {
-            !self.link_faults.is_cut(from, to) && self.endpoints[from.index()].boot_count.is_some()
-        })
+        if self.link_faults.is_cut(from, to) || self.endpoints[from.index()].boot_count.is_none() {
+            return None;
+        }
+        self.endpoints[to.index()].boot_count
     }
 
     /// Returns whether `from` has a connection on which its packets reach `to`.
@@ -426,8 +427,9 @@ impl Network {
 
     /// Returns when a handshake message arrives that is sent now, or `None` if it is lost.
     pub fn handshake_arrival(&mut self, now: Time, from: Slot, to: Slot) -> Option<Time> {
-        self.reachable_process(from, to)
-            .filter(|_| self.passes_nat(now, from, to))?;
+        if self.reachable_process(from, to).is_none() || !self.passes_nat(now, from, to) {
+            return None;
+        }
         Some(now + self.stream_latency(from, to, HANDSHAKE_BYTES))
     }
 

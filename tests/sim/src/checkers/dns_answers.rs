@@ -170,7 +170,10 @@ fn check_silent_hosts(at: CheckContext<'_>, view: &View, zone: &Zone) -> Result<
 /// Returns whether clients in the site of a DNS server cannot use the address of a host. All
 /// simulated addresses are private.
 fn is_out_of_reach(view: &View, name: &NodeName) -> bool {
-    let Some(host) = view.member_by_name(name).filter(|_| view.site().is_some()) else {
+    if view.site().is_none() {
+        return false;
+    }
+    let Some(host) = view.member_by_name(name) else {
         return false;
     };
     !view.is_reachable(host.node) || (host.is_aboard() && host.site() != view.site())

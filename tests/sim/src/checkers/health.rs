@@ -198,9 +198,10 @@ fn leader_problem(running: &[&SimNode], cluster_state: &ClusterState) -> Option<
 
 fn region_problem(node: &SimNode, world: &World) -> Option<(Slot, String)> {
     let voters = world.wanted_region_voters()?;
-    let status = world
-        .region_status(node)
-        .filter(|_| node.id().is_some_and(|id| voters.contains(&id)))?;
+    if !voters.contains(&node.id()?) {
+        return None;
+    }
+    let status = world.region_status(node)?;
     let Some((_, applied)) = world.region_voters() else {
         return Some((node.slot, "no voter has a copy of the region".to_owned()));
     };

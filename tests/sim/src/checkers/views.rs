@@ -144,11 +144,10 @@ fn changed_items(
 
 /// Returns the neighborhood of a slice, and the event that created it in its present form.
 fn own_neighborhood(cluster_state: &ClusterState) -> Option<(NeighborhoodId, Index)> {
-    let (number, neighborhood) = cluster_state
-        .neighborhoods()
-        .iter()
-        .next()
-        .filter(|_| !cluster_state.is_full())?;
+    if cluster_state.is_full() {
+        return None;
+    }
+    let (number, neighborhood) = cluster_state.neighborhoods().iter().next()?;
     Some((*number, neighborhood.created))
 }
 
@@ -231,7 +230,11 @@ fn difference_of_member(
     {
         return None;
     }
-    let should = expected.member(node).filter(|_| is_in_scope);
+    let should = if is_in_scope {
+        expected.member(node)
+    } else {
+        None
+    };
     if found.member(node) != should {
         return Some(format!(
             "member {node} is {:?}, not {should:?}",

@@ -64,7 +64,10 @@ impl ScenarioRun<'_> {
         leader: Option<Slot>,
         is_allowed: fn(&Self, Slot) -> bool,
     ) -> Result<(), Violation> {
-        let crashing = leader.filter(|_| self.rng.below(3) > 0);
+        let crashing = match leader {
+            Some(leader) if self.rng.below(3) > 0 => Some(leader),
+            _ => None,
+        };
         let candidates: Vec<Slot> = voters
             .iter()
             .copied()

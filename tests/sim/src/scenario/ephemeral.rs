@@ -69,7 +69,9 @@ impl ScenarioRun<'_> {
         self.send_run_to_ephemeral_host(nonce)?;
         let pause = self.millis(0, 12_000);
         self.run_for(pause)?;
-        if let Some(leader) = self.world.leader().filter(|_| self.rng.below(2) == 0) {
+        if let Some(leader) = self.world.leader()
+            && self.rng.below(2) == 0
+        {
             self.world.kill(leader);
             self.world.start(leader)?;
         }

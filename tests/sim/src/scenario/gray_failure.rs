@@ -83,7 +83,7 @@ impl ScenarioRun<'_> {
             Impairment::Crashed => self.world.kill(voter),
             Impairment::Paused => self.world.pause_process(voter, length),
         }
-        if let Some(id) = id.filter(|_| is_lasting) {
+        if is_lasting && let Some(id) = id {
             self.expect_replacement(voter, id, impairment)?;
         }
         self.run_for(remaining)?;
@@ -107,10 +107,10 @@ impl ScenarioRun<'_> {
         let report = bounds.report();
         let replacement = bounds.replacement();
         // If only the link to the leader is cut, the voter answers again once another voter leads.
-        let leader = self
-            .world
-            .leader()
-            .filter(|_| matches!(impairment, Impairment::LinkToLeader(_)));
+        let leader = match impairment {
+            Impairment::LinkToLeader(_) => self.world.leader(),
+            _ => None,
+        };
         let is_silent = |world: &World| {
             let is_same = leader.is_none() || world.leader().is_none_or(|now| Some(now) == leader);
             is_same

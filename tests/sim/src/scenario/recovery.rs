@@ -57,7 +57,10 @@ impl ScenarioRun<'_> {
                 .and_then(|voter| self.world.backup(*voter));
             self.use_cluster(&mut region_clients)?;
             self.change_region()?;
-            let backup = backup.filter(|_| self.rng.below(3) == 0);
+            let backup = match backup {
+                Some(backup) if self.rng.below(3) == 0 => Some(backup),
+                _ => None,
+            };
             let region = settled_region(&self.world);
             self.lose_majority_and_recover(backup)?;
             self.continue_region(region)?;

@@ -218,7 +218,8 @@ impl World {
             let process = self.nodes[slot.index()].process.as_ref().expect("it is up");
             // Timers that are due may run together with the frame and change state on their own.
             let is_only_cause = process.next_wakeup.is_none_or(|wakeup| wakeup > self.now);
-            if let Some(view) = process.view.as_ref().filter(|_| is_only_cause)
+            if is_only_cause
+                && let Some(view) = &process.view
                 && self
                     .checkers
                     .epoch_fence

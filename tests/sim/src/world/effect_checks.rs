@@ -255,7 +255,10 @@ impl World {
             .map(|process| process.started_at);
         let is_new =
             started_at.is_some_and(|started_at| self.now.since(started_at) < NEW_NODE_PERIOD);
-        if let Some(from) = self.current_sender.filter(|_| self.is_measuring && is_new) {
+        if self.is_measuring
+            && is_new
+            && let Some(from) = self.current_sender
+        {
             match self.nodes[from.index()].kind {
                 NodeKind::Voter => self.catch_up_sources.voters += 1,
                 NodeKind::Host | NodeKind::Subscriber | NodeKind::RegionHost => {

@@ -127,10 +127,14 @@ impl ScenarioRun<'_> {
         );
         let count = 1 + self.rng.below(MAX_DAMAGED) as usize;
         for id in self.rng.sample(&ids, count) {
-            let offset = Some(self.rng.next()).filter(|_| self.rng.below(4) > 0);
-            let damage = |files: &MemoryFiles| match offset {
-                Some(offset) => files.damage(&id, offset),
-                None => files.get(&id).into_iter().for_each(|file| file.discard()),
+            let offset = self.rng.next();
+            let vanishes = self.rng.below(4) == 0;
+            let damage = |files: &MemoryFiles| {
+                if !vanishes {
+                    files.damage(&id, offset);
+                } else if let Some(file) = files.get(&id) {
+                    file.discard();
+                }
             };
             let trial = files.copy();
             damage(&trial);
@@ -143,7 +147,7 @@ impl ScenarioRun<'_> {
             }
             // A running node still lists a deleted file, so that looks like an empty one.
             self.harm_disk(slot, |world| {
-                if offset.is_none() && !is_running {
+                if vanishes && !is_running {
                     world.lose_file(slot, id)
                 } else {
                     damage(&files)
@@ -158,8 +162,10 @@ impl ScenarioRun<'_> {
     fn fail_reads(&mut self, slot: Slot) {
         let files = &self.world.node(slot).disk.files;
         let one_in = 1 + self.rng.below(4);
-        for file in files.all().iter().filter(|_| self.rng.below(one_in) == 0) {
-            files.set_unreadable(&file.id(), true);
+        for file in files.all() {
+            if self.rng.below(one_in) == 0 {
+                files.set_unreadable(&file.id(), true);
+            }
         }
         self.world.count_incidents(Incident::FailingReads, 1);
     }
