@@ -91,7 +91,7 @@ impl Attacker {
         );
     }
 
-    /// For 30 s, the attacker gives all others the same answer to a resume request, and claims to
+    /// For 30 s, the attacker gives all others the same response to a resume request, and claims to
     /// be far ahead of them.
     fn send_resume_responses(&mut self, answer: impl Fn(BootNonce) -> ResumeResponse, epoch: u32) {
         for _ in 0..60 {
@@ -152,7 +152,7 @@ impl Attacker {
     }
 }
 
-/// Checks that a false answer to resume requests has no effect.
+/// Checks that a false response to resume requests has no effect.
 fn is_ignored(answer: impl Fn(BootNonce) -> ResumeResponse, epoch: u32) {
     let mut attacker = Attacker::new();
     let before = attacker.ids();
@@ -412,7 +412,7 @@ fn the_first_seed_cannot_refuse_a_join_alone() {
             Message::Admission(refusals[answer % 2].clone()),
         );
         if answer == 2 {
-            // More answers than these would not look like those of an honest member.
+            // More responses than these would not look like those of an honest member.
             break;
         }
     }
@@ -429,7 +429,7 @@ fn the_first_seed_cannot_refuse_a_join_alone() {
 fn one_member_cannot_refuse_a_join_by_repeated_answers() {
     let mut attacker = Attacker::new();
     attacker.net.captured = Some(Vec::new());
-    // The joining node also asks the voter, whose answers are delayed.
+    // The joining node also asks the voter, whose responses are delayed.
     ["v1", "mallory"]
         .iter()
         .for_each(|name| attacker.net.cut_link(name, "h2", true));

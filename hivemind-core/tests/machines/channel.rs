@@ -1,4 +1,4 @@
-//! The channel between a plain host and the voters of a region.
+//! The channel between a non-voter and the voters of a region.
 
 use std::time::Duration;
 
@@ -79,7 +79,7 @@ fn reply(net: &Network, request: u64) -> Option<&Reply> {
     net.nodes[HOST].replies.get(&RequestId(request))
 }
 
-/// The result of a command that was applied, or the answer to a query.
+/// The result of a command that was applied, or the response to a query.
 fn result(net: &Network, request: u64) -> &Bytes {
     match reply(net, request) {
         Some(

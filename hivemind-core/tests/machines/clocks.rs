@@ -54,7 +54,7 @@ fn log_clock_error(net: &mut Network, request: u64) -> u64 {
         / 1000
 }
 
-/// The remaining lifetime of a join token by the clock of the host `h2`, in seconds.
+/// The remaining TTL of a join token by the clock of the host `h2`, in seconds.
 fn remaining_lifetime(net: &Network, label: &str) -> Option<u64> {
     let tokens = net.machine("v2").queries().tokens().expect("a voter");
     let token = tokens

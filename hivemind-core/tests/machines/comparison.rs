@@ -1,4 +1,4 @@
-//! The voters compare their copies. A copy is falsified by changing an entry on its way to one
+//! The voters compare their replicas. A replica is falsified by changing an entry on its way to one
 //! voter.
 
 use std::collections::BTreeSet;
@@ -27,7 +27,7 @@ use crate::regions::put_within;
 
 const SENT: &str = "genuine";
 
-/// Three voters that have compared their copies. `v1` leads.
+/// Three voters that have compared their replicas. `v1` leads.
 fn cluster() -> Network {
     let mut net = Network::new();
     net.has_region = true;

@@ -102,7 +102,7 @@ impl KeySet {
         )
     }
 
-    /// `None` without an answer.
+    /// `None` without a response.
     pub(crate) fn keys(
         net: &mut Network,
         at: &str,

@@ -1,4 +1,4 @@
-//! A voter that has lost the log of one Raft group gets a new copy, and does no harm meanwhile.
+//! A voter that has lost the log of one Raft group gets a new replica, and does no harm meanwhile.
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};

@@ -176,7 +176,7 @@ impl Attack {
         );
     }
 
-    /// Takes the captured frames, and counts the answers to a ping with the token 77.
+    /// Takes the captured frames, and counts the responses to a ping with the token 77.
     fn count_pongs(&mut self) -> usize {
         let frames = self
             .net
@@ -544,8 +544,8 @@ fn only_voters_report_the_outcome_of_a_proposal() {
     );
 }
 
-/// The new member joined while this node was isolated. Without an answer, it would report this node
-/// as failed.
+/// The new member joined while this node was isolated. Without a response, it would report this
+/// node as failed.
 #[test]
 fn a_node_answers_the_ping_of_a_member_that_it_does_not_know_yet() {
     let mut attack = Attack::new(1);

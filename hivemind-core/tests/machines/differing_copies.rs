@@ -1,4 +1,4 @@
-//! Voters whose copy differs from those of the others, and transfers of records that are deleted
+//! Voters whose replica differs from those of the others, and transfers of records that are deleted
 //! meanwhile.
 
 use std::time::Duration;

@@ -350,7 +350,7 @@ fn an_eviction_revokes_the_key_and_a_removal_after_a_failure_keeps_it() {
     for name in ["h1", "h2", "h3"] {
         cluster.add_member(name, NodeKind::Host);
     }
-    // The cluster removes an isolated member. It joins again by itself, without a token.
+    // The cluster removes an isolated member. It joins again automatically, without a token.
     let before = cluster.net.node("h1");
     cluster.net.isolate("h1", true);
     cluster.net.run(30 * SECOND);

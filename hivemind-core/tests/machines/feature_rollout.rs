@@ -1,4 +1,4 @@
-//! The cluster enables a feature by itself when every admitted host has supported it for a day,
+//! The cluster enables a feature automatically when every admitted host has supported it for a day,
 //! unless an operator holds it back.
 
 use std::collections::BTreeSet;

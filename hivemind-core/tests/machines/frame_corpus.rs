@@ -117,7 +117,7 @@ pub(crate) fn kind_of(message: &Message) -> &'static str {
             ControlMessage::SnapshotChunk(_) | ControlMessage::SnapshotChunkRequest(_),
         ) => "control.snapshot-chunk",
         Message::Control(ControlMessage::NotInGroup { .. }) => "control.not-in-group",
-        // Only other groups answer queries.
+        // Only other groups respond to queries.
         Message::Control(ControlMessage::Query { .. } | ControlMessage::Answer { .. }) => "group",
         Message::Group { .. } => "group",
         Message::Events(EventsMessage::Compacted { .. }) => "events.compacted",

@@ -151,7 +151,7 @@ impl Cluster {
         );
     }
 
-    /// Sends an operation through a node, as a program on it can that ignores all checks there.
+    /// Sends an operation through a node, like a client that ignores all checks there.
     fn change(
         &mut self,
         through: &str,

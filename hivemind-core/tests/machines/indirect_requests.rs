@@ -27,7 +27,7 @@ fn cluster() -> (Network, [String; 3]) {
     (net, voters)
 }
 
-/// Reads, a valid command and an invalid one get their answers at `name` within 2 s.
+/// Reads, a valid command and an invalid one get their responses at `name` within 2 s.
 fn assert_served(net: &mut Network, name: &str, first_request: u64) {
     let read = first_request;
     let valid = first_request + 1;

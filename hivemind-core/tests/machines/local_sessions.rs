@@ -21,7 +21,7 @@ fn session_count(net: &Network) -> usize {
         .session_count()
 }
 
-/// The site `oslo` has the region, and is cut off. Its host `holder` has a session.
+/// The site `oslo` has the region, and is partitioned. Its host `holder` has a session.
 fn after_release(net: Network) -> Network {
     let mut net = cluster_of(net, &[]);
     for name in &HOSTS[..3] {

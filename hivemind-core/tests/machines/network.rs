@@ -522,8 +522,8 @@ impl Network {
         self.answer_to(name, input);
     }
 
-    /// Like [`Network::handle`], and returns the answer. `None` if there is none, or if the node
-    /// does not run.
+    /// Like [`Network::handle`], and returns the [`InputAnswer`]. `None` if there is none, or if
+    /// the node does not run.
     pub(crate) fn answer_to(&mut self, name: &str, input: MachineInput) -> Option<InputAnswer> {
         let now = self.wall(name);
         let answer = self

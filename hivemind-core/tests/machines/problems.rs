@@ -434,7 +434,7 @@ fn a_voter_lists_the_problems_of_a_host_that_it_cannot_reach() {
             findings: vec![finding],
         },
     );
-    // The second time is after the lifetime of a report.
+    // The second time is after the TTL of a report.
     for (request, time) in [(1, 3), (2, 120)] {
         net.run(seconds(time));
         let (problems, is_complete) = listed(&mut net, "v1", request);

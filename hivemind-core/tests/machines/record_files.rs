@@ -1,4 +1,4 @@
-//! Regions whose records are in files: transfers, damage, copies that are set aside, and backups.
+//! Regions whose records are in files: transfers, damage, replicas that are set aside, and backups.
 
 use std::time::Duration;
 

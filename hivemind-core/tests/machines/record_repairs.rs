@@ -198,7 +198,7 @@ fn a_voter_that_stalls_under_load_applies_each_earlier_write_once() {
 fn a_voter_skips_to_the_leaders_state_if_the_others_have_removed_the_record_that_it_needs() {
     for damaged in ["v1", "v3"] {
         let mut net = cluster(&VOTERS);
-        // The end of a lifetime is written to the record when that is replaced.
+        // The end of a TTL is written to the record when that is replaced.
         let key = Subject::new("k5").unwrap();
         propose(
             &mut net,

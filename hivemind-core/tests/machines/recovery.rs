@@ -317,7 +317,7 @@ fn a_former_voter_does_not_recover_the_cluster_with_its_old_data() {
 #[test]
 fn a_discarded_removal_of_a_voter_is_listed() {
     let mut net = cluster();
-    // They replace the voter that is cut off, and the removed one.
+    // They replace the voter that is partitioned, and the removed one.
     for spare in ["v4", "v5"] {
         net.start(spare, NodeKind::Voter, &["v1", "v2", "v3"]);
     }

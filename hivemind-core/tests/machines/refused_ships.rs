@@ -1,4 +1,4 @@
-//! The shore refuses a ship for its version, or after a restore. The ship works by itself until
+//! The shore refuses a ship for its version, or after a restore. The ship works on its own until
 //! that is repaired.
 
 use hivemind_core::keys::Keys as _;
@@ -92,7 +92,7 @@ fn assert_returns(net: &mut Network, voter: &str) {
     }
 }
 
-/// The ship goes back to an older version while it is away, and the shore enables the feature.
+/// The ship is downgraded while it is away, and the shore enables the feature.
 fn outdated_ship(feature: &FeatureName) -> Network {
     let mut net = shore();
     net.settings.features.insert(feature.clone());

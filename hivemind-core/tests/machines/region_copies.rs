@@ -1,5 +1,5 @@
-//! Copies of regions: a recovery of the cluster or of a region deletes none, and deleted records do
-//! not return.
+//! Replicas of regions: a recovery of the cluster or of a region deletes none, and deleted records
+//! do not return.
 
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::internal::{
@@ -35,7 +35,7 @@ fn all_copies(net: &Network) -> Vec<HostCopies> {
         .collect()
 }
 
-/// The copies of `eu` that a host has set aside.
+/// The replicas of `eu` that a host has set aside.
 fn set_aside(net: &Network, name: &str) -> Vec<CopyInfo> {
     net.machine(name)
         .region_copies()
@@ -45,7 +45,7 @@ fn set_aside(net: &Network, name: &str) -> Vec<CopyInfo> {
         .collect()
 }
 
-/// The running hosts that have set a copy of `eu` aside.
+/// The running hosts that have set a replica of `eu` aside.
 pub(crate) fn hosts_with_set_aside(net: &Network) -> Vec<String> {
     all_copies(net)
         .iter()
@@ -616,7 +616,7 @@ fn revision_of_global(net: &Network, name: &str) -> u64 {
         .0
 }
 
-/// The revision of the newest copy of `global` that is set aside on the disk of a host.
+/// The revision of the newest replica of `global` that is set aside on the disk of a host.
 fn kept_revision_of_global(net: &mut Network, name: &str) -> Option<u64> {
     net.restart(name);
     let copies = net.machine(name).region_copies().copies;

@@ -136,7 +136,7 @@ pub(crate) fn put_within(
     }
 }
 
-/// The answer that the node `at` gets.
+/// The response that the node `at` gets.
 fn ask(
     net: &mut Network,
     at: &str,
@@ -172,7 +172,7 @@ fn all_keys() -> Query {
     }
 }
 
-/// All keys, as the node `at` reads them. `None` without an answer.
+/// All keys, as the node `at` reads them. `None` without a response.
 pub(crate) fn keys(net: &mut Network, at: &str) -> Option<Vec<String>> {
     read_keys(net, at, true)
 }
@@ -251,7 +251,7 @@ fn a_region_keeps_its_records_while_it_shrinks_and_grows(content: Content) {
             "{resized:?}"
         );
     }
-    // For some time, it had the only copy.
+    // For some time, it had the only replica.
     kill(&mut net, &["r1"]);
     net.run(seconds(10));
     assert_eq!(keys(&mut net, "v2").unwrap().len(), 2);
@@ -600,7 +600,7 @@ fn a_backup_continues_a_region_only_if_its_voters_are_lost_too(content: Content)
     for are_lost in [false, true] {
         let mut net = content.network();
         net.settings.control.recovery_key = Some(keys_of("recovery").public());
-        // A program would create its state machine with the cluster.
+        // An application would create its state machine with the cluster.
         net.bootstrap("v1", NodeKind::Voter);
         net.run(seconds(1));
         net.restart_as("v1", NodeKind::RegionVoter);

@@ -1,4 +1,4 @@
-//! Released programs send the frozen enums. The other tests use the open ones.
+//! Released applications send the frozen enums. The other tests use the open ones.
 
 use bytes::Bytes;
 use hivemind_core::ids::RequestId;

@@ -1,4 +1,4 @@
-//! A client repeats a write whose answer was lost, when the region has no room for new records.
+//! A client retries a write whose response was lost, when the region has no space for new records.
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};

@@ -1,4 +1,4 @@
-//! Sites that are cut off, and hosts that change their site.
+//! Sites that are partitioned, and hosts that change their site.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,5 @@
-//! The data of a state machine outlives hosts that cannot run it: daemons, and programs on which it
-//! has stopped.
+//! The data of a state machine outlives hosts that cannot run it: daemons, and applications on
+//! which it has stopped.
 
 use std::time::Duration;
 

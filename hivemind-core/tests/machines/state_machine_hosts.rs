@@ -1,4 +1,4 @@
-//! Which members hold the state machine of a program, and how one of version 0.1.2 becomes a
+//! Which members hold the state machine of an application, and how one of version 0.1.2 becomes a
 //! region.
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use crate::regions::{cluster_of, commit, eu, propose, region, voters};
 const PROGRAM: NodeKind = NodeKind::VotingHost;
 pub(crate) const PROGRAMS: [&str; 3] = ["p1", "p2", "p3"];
 
-/// A cluster of three programs, with the key `a`.
+/// A cluster of three applications, with the key `a`.
 fn programs_in(mut net: Network) -> Network {
     net.settings.control.recovery_key = Some(keys_of("recovery").public());
     net.bootstrap("p1", PROGRAM);

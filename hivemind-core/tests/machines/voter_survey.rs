@@ -60,7 +60,7 @@ fn every_node_sees_a_failure_before_the_failure_detector_does() {
 #[test]
 fn a_voter_without_its_copy_does_not_count() {
     for lost in [GroupId::CONTROL, GLOBAL] {
-        // The region keeps v3 from getting a new copy.
+        // The region keeps v3 from getting a new replica.
         let (mut net, _) = cluster([NodeKind::Voter, NodeKind::Voter, NodeKind::RegionVoter], 1);
         restart_without(&mut net, "v3", lost);
         net.run(seconds(1));

@@ -1,4 +1,4 @@
-//! What the workers of a consumer cost while they wait on all voters and on a plain host.
+//! What the workers of a consumer cost while they wait on all voters and on a non-voter.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -23,7 +23,7 @@ const STEP: Duration = Duration::from_micros(200);
 
 struct Costs {
     /// Of the three voters. It includes those of the test's network, and those of the host for its
-    /// answers.
+    /// responses.
     allocations: u64,
     /// Of the voter with the most.
     syncs: u64,
@@ -57,7 +57,7 @@ fn append(number: u64) -> Operation {
     }
 }
 
-/// The number of callers that have got their answers since the last call.
+/// The number of callers that have got their responses since the last call.
 fn take_answers(net: &mut Network) -> usize {
     let replies = std::mem::take(&mut net.node_mut(HOST).replies);
     assert!(
@@ -139,7 +139,7 @@ fn append_with_key(number: u64) -> Vec<u8> {
     })
 }
 
-/// The allocations of one copy, which keeps a clone as its checkpoint.
+/// The allocations of one replica, which keeps a clone as its checkpoint.
 fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
     let mut region = Region::new();
     let create = Operation::ConfigureStream {

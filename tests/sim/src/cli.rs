@@ -106,7 +106,7 @@ impl SimArgs {
     }
 }
 
-/// Runs the program. Summaries go to `stdout`; progress and violations, with the command that
+/// Runs the binary. Summaries go to `stdout`; progress and violations, with the command that
 /// replays them, go to `stderr`. Exit status: 0 without a violation, 1 with one, 2 if `stdout`
 /// cannot be written.
 pub fn run(args: &SimArgs, stdout: &mut dyn Write, stderr: &mut (dyn Write + Send)) -> ExitCode {

@@ -279,7 +279,7 @@ impl SimCluster {
     /// Does a linearizable read at a node. The node's view is at the returned position or later.
     ///
     /// # Errors
-    /// The node does not run, the control plane cannot answer, or a checker finds a violation.
+    /// The node does not run, the control plane cannot respond, or a checker finds a violation.
     pub fn read(&mut self, name: &str) -> Result<Position, SimClusterError> {
         let slot = self.slot(name)?;
         let request = self.world.read(slot)?;
@@ -293,7 +293,7 @@ impl SimCluster {
     /// refusal.
     ///
     /// # Errors
-    /// The node does not run or stops, the region does not answer in time, or a checker finds a
+    /// The node does not run or stops, the region does not respond in time, or a checker finds a
     /// violation.
     pub fn use_region(
         &mut self,

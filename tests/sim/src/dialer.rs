@@ -62,7 +62,7 @@ pub enum RouteOutcome {
     },
     /// The frame is dropped because this node is at a limit. That says nothing about the peer.
     DroppedAtLimit,
-    /// The frame is dropped because the peer did not answer a moment ago.
+    /// The frame is dropped because the peer did not respond a moment ago.
     DroppedInBackoff,
 }
 
@@ -72,9 +72,9 @@ enum DialState {
     /// Waits, because other attempts are in progress.
     #[default]
     Queued,
-    /// The first message was sent; no answer yet.
+    /// The first message was sent; no response yet.
     Dialing,
-    /// The peer answered; the handshake continues.
+    /// The peer responded; the handshake continues.
     Answered,
     /// The peer refused because it is at a limit. It is dialed again soon.
     Refused,
@@ -102,7 +102,7 @@ struct PeerBackoff {
     until: Time,
 }
 
-/// The connection attempts of one node, and the incoming handshakes that it is answering.
+/// The connection attempts of one node, and the incoming handshakes that it is responding to.
 #[derive(Debug, Default)]
 pub struct Dialer {
     dials: BTreeMap<Slot, Dial>,
@@ -194,7 +194,7 @@ impl Dialer {
             .is_some_and(|state| state != DialState::Queued)
     }
 
-    /// Returns whether an attempt is in progress and the peer has not answered yet.
+    /// Returns whether an attempt is in progress and the peer has not responded yet.
     pub fn is_unanswered(&self, to: Slot, number: u64) -> bool {
         self.state(to, number) == Some(DialState::Dialing)
     }
@@ -204,7 +204,7 @@ impl Dialer {
         self.dials.get(&to).is_some_and(|dial| dial.by_key)
     }
 
-    /// Records that the peer answered the first handshake message.
+    /// Records that the peer responded to the first handshake message.
     pub fn mark_answered(&mut self, to: Slot) {
         if let Some(dial) = self.dials.get_mut(&to) {
             self.active_dials += usize::from(dial.state == DialState::Refused);
@@ -266,7 +266,7 @@ impl Dialer {
         self.remove(to);
     }
 
-    /// Gives up an attempt. A peer that did not answer is not dialed for a while; a peer that
+    /// Gives up an attempt. A peer that did not respond is not dialed for a while; a peer that
     /// refused can be dialed at once.
     pub fn give_up(
         &mut self,

@@ -272,8 +272,8 @@ impl SimDisk {
             .all(|group| self.raft_logs.contains_key(group))
     }
 
-    /// The operating system writes the cache to the disk by itself, so that a power failure cannot
-    /// undo its changes any more.
+    /// The operating system writes the cache to the disk automatically, so that a power failure
+    /// cannot undo its changes any more.
     pub fn write_back_cache(&mut self) {
         self.unsynced_changes.clear();
     }
@@ -309,7 +309,7 @@ impl SimDisk {
         self.raft_logs.get(&group)
     }
 
-    /// Returns the durable logs of all Raft groups, and the copies that are set aside.
+    /// Returns the durable logs of all Raft groups, and the replicas that are set aside.
     pub fn raft_logs(&self) -> impl Iterator<Item = &RecoveredRaftLog> {
         self.raft_logs.values()
     }

@@ -106,7 +106,7 @@ pub struct FaultProfile {
     pub retransmit: Duration,
     /// Time until an attempt to connect to an unreachable node is given up.
     pub connect_timeout: Duration,
-    /// Time until a connection breaks, if the other side does not answer a frame.
+    /// Time until a connection breaks, if the other side does not respond to a frame.
     pub idle_timeout: Duration,
     /// Shortest time until a write is durable.
     pub min_write_time: Duration,

@@ -50,7 +50,8 @@ pub enum FaultKind {
     StarveProcess,
     /// Pause a process for seconds, like a garbage collection or a suspended machine.
     PauseProcess,
-    /// Pause a leader while it confirms reads, and hold the answers until it has got another read.
+    /// Pause a leader while it confirms reads, and hold the responses until it has got another
+    /// read.
     PauseLeader,
     /// Move a wall clock forward or back.
     JumpClock,

@@ -76,7 +76,7 @@ pub enum Incident {
     LostLogEnd,
     /// A disk had space only for the logs.
     LowDisk,
-    /// The voters found a copy that a bug had changed.
+    /// The voters found a replica that a bug had changed.
     FoundDifference,
 }
 

@@ -1,5 +1,5 @@
 //! A client of the [journal](crate::program). It sends commands and linearizable queries through
-//! all nodes that run the program.
+//! all nodes that run the application.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

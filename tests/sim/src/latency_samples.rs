@@ -21,10 +21,10 @@ pub enum LatencyMetric {
     AllRemovedFromDns,
     /// From the crash of a host until its removal is committed.
     LeaveCommitted,
-    /// From the crash of the leader, and a client's request to another voter, until the answer.
+    /// From the crash of the leader, and a client's request to another voter, until the response.
     VoterAnsweredAfterLeaderCrash,
     /// From the crash of the leader, and a client's request to a member that does not vote, until
-    /// the answer.
+    /// the response.
     MemberAnsweredAfterLeaderCrash,
     /// From the crash of half of the nodes until 99.9 % of the others have applied the next event.
     AppliedAfterMassCrash,

@@ -190,7 +190,7 @@ impl LeaseCandidates {
     }
 }
 
-/// Whether candidates have the bug that they count the lifetime from the response.
+/// Whether candidates have the bug that they count the TTL from the response.
 #[cfg(feature = "injected-bugs")]
 fn counts_from_response(world: &World) -> bool {
     world

@@ -67,7 +67,7 @@ pub struct Ledger {
     rng: Rng,
     marks: u64,
     next_write: Time,
-    /// Whether it writes by itself.
+    /// Whether it writes automatically.
     pub is_busy: bool,
 }
 
@@ -162,7 +162,7 @@ impl Ledger {
         }
     }
 
-    /// Reads both streams at a node. Only the checkers get the answers.
+    /// Reads both streams at a node. Only the checkers get the responses.
     ///
     /// # Errors
     /// A violation that a checker found.

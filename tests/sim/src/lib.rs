@@ -11,10 +11,10 @@
 //! | [`time_bounds`] | how long the cluster may take to recover |
 //! | [`node`], [`roles`], [`prebuilt_cluster`] | a simulated node, its roles, and the disks of a cluster that formed before the run |
 //! | [`clients`], [`region_clients`], [`ledger`] | clients of the control plane and of the region `global`, as input for the checkers |
-//! | [`program`], [`journal_client`] | the state machine of a program, and its client |
+//! | [`program`], [`journal_client`] | the state machine of an application, and its client |
 //! | [`convergence`], [`latency_samples`], [`traffic`], [`trace`] | measurements and traces |
 //! | [`cluster`] | a small API over a world, for tests |
-//! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the program `hivemind-sim` runs and prints |
+//! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the binary `hivemind-sim` runs and prints |
 //!
 //! A run is deterministic: one seed gives one trace. No decision reads a real clock or depends on
 //! the order of a hash map.

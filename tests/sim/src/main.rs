@@ -1,4 +1,4 @@
-//! The program `hivemind-sim`.
+//! The binary `hivemind-sim`.
 
 use std::io;
 use std::process::ExitCode;

@@ -398,7 +398,7 @@ impl Network {
     }
 
     /// Records a frame at the receiving side of a connection. Returns false if that side has no
-    /// connection and is not opening one. The side that answered a handshake has the connection
+    /// connection and is not opening one. The side that responded to a handshake has the connection
     /// first.
     fn mark_used(&mut self, now: Time, slot: Slot, peer: Slot) -> bool {
         match self.connections[slot.index()].get_mut(&peer) {

@@ -59,7 +59,7 @@ pub struct SimNode {
     pub name: NodeName,
     /// What the node does in the cluster.
     pub kind: NodeKind,
-    /// The program that embeds the node. `None` for a daemon.
+    /// The application that embeds the node. `None` for a daemon.
     pub program: Option<Program>,
     /// A feature that its processes lack, because they run an earlier version.
     pub missing_feature: Option<&'static str>,

@@ -35,7 +35,7 @@ pub struct ProcessQueue<T> {
     /// Number of frames to handle before the other inputs are checked.
     frames_left_in_turn: u32,
     /// Number of frames that arrived before the timeout was found due. They are handled first,
-    /// because a waiting answer must not count as silence.
+    /// because a waiting response must not count as silence.
     frames_before_timeout: Option<usize>,
     /// True if the last input was a handshake step. Then the driver is next.
     last_was_handshake: bool,

@@ -1,5 +1,5 @@
-//! The state machine of a simulated program: a journal of all its commands. So its state shows a
-//! lost, repeated or reordered one.
+//! The state machine of a simulated application: a journal of all its commands. So its state shows
+//! a lost, repeated or reordered one.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::roles::region_name;
 
 const MAX_BYTES: usize = 1 << 24;
 
-/// The id by which a program addresses its state machine, whichever Raft group has it now.
+/// The id by which an application addresses its state machine, whichever Raft group has it now.
 pub fn journal_id() -> GroupId {
     GroupId::of_state_machine(region_name().as_str())
 }
@@ -54,7 +54,7 @@ impl Program {
         }
     }
 
-    /// The copy of a machine that runs this program.
+    /// The replica of a machine that runs this application.
     pub(crate) fn lines(self, machine: &Machine) -> Option<&[String]> {
         let lines = match self {
             Program::First => &machine.group_data::<Journal<1, false>>(journal_id())?.lines,
@@ -77,7 +77,7 @@ pub(crate) fn decode_result(result: &[u8]) -> (usize, String) {
         .0
 }
 
-/// The lines in an answer or a snapshot.
+/// The lines in a response or a snapshot.
 pub(crate) fn decode_lines(bytes: &[u8]) -> Result<Vec<String>, SnapshotError> {
     codec::decode::<Vec<String>, MAX_BYTES>(bytes).map_err(SnapshotError::Malformed)
 }

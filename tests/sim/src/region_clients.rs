@@ -33,7 +33,7 @@ const READERS: u64 = 3;
 const MAX_PAUSE: Duration = Duration::from_millis(300);
 /// How long a reader of the consumer may work on a record.
 const ACK_TIMEOUT: Duration = Duration::from_secs(3);
-/// A key with a lifetime, which one client renews.
+/// A key with a TTL, which one client renews.
 const LEASE: &str = "lock";
 const LEASE_TIME: Duration = Duration::from_secs(4);
 /// The clocks of nodes may run too fast by less than this part of the time: one in 50.
@@ -253,7 +253,7 @@ impl Watcher {
     }
 }
 
-/// Keeps a key with a lifetime, like a program of which only one instance may work.
+/// Keeps a key with a TTL, like an application of which only one instance may work.
 #[derive(Debug, Default)]
 struct LeaseHolder {
     connection: Connection,
@@ -278,7 +278,7 @@ impl LeaseHolder {
                     RegionReply::Accepted(Reply::Written(Written { first, .. })) => {
                         self.lease = Some(first)
                     }
-                    // Its lifetime has ended, or a write with an unknown outcome has succeeded.
+                    // Its TTL has ended, or a write with an unknown outcome has succeeded.
                     RegionReply::Refused(Refusal::Conflict { found, .. }) => {
                         self.lease = Some(found).filter(|found| *found > Revision(0))
                     }
@@ -392,7 +392,7 @@ struct Reader {
 #[derive(Debug)]
 pub struct RegionClients {
     rng: Rng,
-    /// The commands that prepare the streams. They are repeated until they have succeeded.
+    /// The commands that prepare the streams. They are retried until they have succeeded.
     preparation: Connection,
     prepared: usize,
     writers: Vec<Writer>,
@@ -494,7 +494,7 @@ impl RegionClients {
         world.check_consumer(&stream(LOG), &stream(CONSUMER))
     }
 
-    /// Sends a linearizable read to this node now. Only the checkers get the answer.
+    /// Sends a linearizable read to this node now. Only the checkers get the response.
     ///
     /// # Errors
     /// A violation that a checker found.

@@ -1,4 +1,4 @@
-//! Simulated clients that repeat each transaction until they have two answers, from any nodes.
+//! Simulated clients that retry each transaction until they have two responses, from any nodes.
 //!
 //! Each client is the only writer of its key, and expects the revision of its last write. So a
 //! second effect, or none, makes a step fail.
@@ -97,7 +97,7 @@ impl Client {
 }
 
 impl RepeatingClients {
-    /// Creates clients that draw their pauses from `rng`. With `changes_keys`, each repetition has
+    /// Creates clients that draw their pauses from `rng`. With `changes_keys`, each retry has
     /// another key.
     pub fn new(rng: Rng, changes_keys: bool) -> Self {
         RepeatingClients {
@@ -107,7 +107,7 @@ impl RepeatingClients {
         }
     }
 
-    /// The number of transactions that have got the same answer twice.
+    /// The number of transactions that have got the same response twice.
     pub fn finished(&self) -> u64 {
         self.clients.iter().map(|client| client.finished).sum()
     }

@@ -1,4 +1,4 @@
-//! Summaries of runs: text for people, JSON for programs.
+//! Summaries of runs: text for people, JSON for scripts.
 
 use std::fmt::Write;
 use std::time::Duration;

@@ -14,7 +14,7 @@ pub const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
 /// At most one election in two fails, because of split votes or a candidate with an old log. Eight
 /// failures in a row happen once in 256.
 const MAX_ELECTIONS: u32 = 8;
-/// Number of attempts until a request reaches a node that can answer it.
+/// Number of attempts until a request reaches a node that can respond to it.
 const REQUEST_ATTEMPTS: u32 = 4;
 
 /// Time limits for a cluster of a given size.
@@ -110,7 +110,7 @@ impl<'a> TimeBounds<'a> {
         self.election() * (2 + MAX_ELECTIONS)
     }
 
-    /// L3: time until a healthy leader answers a read or proposal.
+    /// L3: time until a healthy leader responds to a read or proposal.
     pub fn response(&self) -> Duration {
         self.settings.raft.proposal_timeout
     }
@@ -120,7 +120,7 @@ impl<'a> TimeBounds<'a> {
         self.election() * 2
     }
 
-    /// L4: time until a voter that does not answer the leader is reported.
+    /// L4: time until a voter that does not respond to the leader is reported.
     pub fn report(&self) -> Duration {
         self.takeover() + self.settings.control.voter_degraded_after * 2
     }

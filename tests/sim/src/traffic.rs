@@ -8,7 +8,7 @@ use hivemind_core::wire::codec;
 
 /// Bytes on the wire that a datagram adds to its frame: IP, UDP, QUIC, and its share of
 /// acknowledgements. Measured on the real transport with `wire_overhead` (in `benches`), for frames
-/// that are answered at once and followed by silence.
+/// that get a response at once and are followed by silence.
 const DATAGRAM_OVERHEAD: u64 = 80;
 /// The same for a frame on a stream.
 const STREAM_OVERHEAD: u64 = 87;
@@ -129,9 +129,9 @@ const NAMES: [(&str, &[&str]); 17] = [
 const CONFIGS: u8 = 4;
 /// Variant number of the messages of other Raft groups. The number of the group follows it.
 const GROUP: u8 = 6;
-/// Variant number of the messages that compare copies. The number of the group follows it too.
+/// Variant number of the messages that compare replicas. The number of the group follows it too.
 const COMPARISON: u8 = 8;
-/// The same for the messages that pass the copy of a state machine to its program.
+/// The same for the messages that pass the replica of a state machine to its application.
 const HANDOVER: u8 = 10;
 /// Variant number of the list of suspects, which has no second enum.
 const SUSPECTS: u8 = 15;
@@ -160,7 +160,7 @@ impl fmt::Display for MessageKind {
     }
 }
 
-/// Reads the header and the message kind of a frame that this version of the program encoded.
+/// Reads the header and the message kind of a frame that this version of hivemind encoded.
 pub fn read_frame_kind(frame: &[u8]) -> Option<(Header, MessageKind)> {
     let (&version, body) = frame.split_first()?;
     if version != VERSION {

@@ -17,7 +17,7 @@ struct Tasks {
     by_group: BTreeMap<GroupId, (Option<Box<Task>>, bool)>,
     /// The groups whose task has no scheduled end.
     started: Vec<GroupId>,
-    /// The jobs of programs that have not run yet.
+    /// The jobs of applications that have not run yet.
     jobs: Vec<Job>,
     /// The number of those without a scheduled end.
     new_jobs: usize,
@@ -35,7 +35,7 @@ impl SimWorkers {
         std::mem::take(&mut self.tasks().started)
     }
 
-    /// Returns the number of jobs that programs have started since the last call.
+    /// Returns the number of jobs that applications have started since the last call.
     pub fn take_new_jobs(&self) -> usize {
         std::mem::take(&mut self.tasks().new_jobs)
     }

@@ -1,4 +1,4 @@
-//! Tests of the program `hivemind-sim`: one seed gives one trace, no scenario has a violation, and
+//! Tests of the binary `hivemind-sim`: one seed gives one trace, no scenario has a violation, and
 //! the output goes to the right place.
 
 use std::process::{Command, Output};

@@ -72,7 +72,7 @@ struct Scene {
 }
 
 impl Scene {
-    /// Another program has the lock, and all waiters have their tickets.
+    /// Another client has the lock, and all waiters have their tickets.
     fn new(count: usize, lifetime_ms: Option<u64>) -> Self {
         let mut cluster = healthy_cluster(62);
         let is_ready = |cluster: &SimCluster| {

@@ -1,4 +1,4 @@
-//! L3: while a majority of the voters is healthy and connected, members get answers to reads and
+//! L3: while a majority of the voters is healthy and connected, members get responses to reads and
 //! proposals in time.
 //!
 //! The scenario `gray-failure` tells the checker which voter is impaired and since when. All others
@@ -15,7 +15,7 @@ use super::{CheckContext, Invariant, Violation};
 use crate::network::Slot;
 use crate::time_bounds::TimeBounds;
 
-/// The faults during which members must get answers.
+/// The faults during which members must get responses.
 #[derive(Clone, Copy, Debug)]
 struct FaultPeriod {
     /// Time at which these faults began.
@@ -23,7 +23,7 @@ struct FaultPeriod {
     impaired_voter: Option<Slot>,
     /// Time at which a healthy voter became the leader, if it did since then.
     new_leader_since: Option<Time>,
-    /// Extra time for each answer, because of slow disks.
+    /// Extra time for each response, because of slow disks.
     extra_time: Duration,
 }
 
@@ -50,7 +50,7 @@ pub struct AvailabilityChecker {
 
 impl AvailabilityChecker {
     /// Starts to check: at most one voter is impaired, and everything else is healthy. Slow disks
-    /// may delay answers by `extra_time`.
+    /// may delay responses by `extra_time`.
     pub fn start(
         &mut self,
         now: Time,
@@ -83,19 +83,19 @@ impl AvailabilityChecker {
         }
     }
 
-    /// Returns the number of answers that were checked.
+    /// Returns the number of responses that were checked.
     pub fn checked_requests(&self) -> u64 {
         self.checked_requests
     }
 
-    /// Returns since when a leader can answer a request, and how long the answer may take. `None`
-    /// if nothing is checked.
+    /// Returns since when a leader can respond to a request, and how long the response may take.
+    /// `None` if nothing is checked.
     fn available_since(&self, request: &ClientRequest) -> Option<(Time, Duration)> {
         let period = self
             .period
             .filter(|period| period.impaired_voter != Some(request.slot))?;
-        // A new leader can answer reads at once. A proposal may have been lost with the previous
-        // leader; the client notices only at the timeout, and retries.
+        // A new leader can respond to reads at once. A proposal may have been lost with the
+        // previous leader; the client notices only at the timeout, and retries.
         let available_since = match period.new_leader_since {
             Some(new_leader_since) if request.is_read => new_leader_since,
             Some(_) | None => period.since + self.takeover,
@@ -103,7 +103,7 @@ impl AvailabilityChecker {
         Some((available_since, self.response + period.extra_time))
     }
 
-    /// Checks a request that has no answer yet.
+    /// Checks a request that has no response yet.
     ///
     /// # Errors
     /// Returns a violation of L3.
@@ -125,10 +125,10 @@ impl AvailabilityChecker {
         }
     }
 
-    /// Checks the answer to a request.
+    /// Checks the response to a request.
     ///
     /// # Errors
-    /// L3, if the request failed although a leader could have answered it.
+    /// L3, if the request failed although a leader could have responded to it.
     pub fn reply_received(
         &mut self,
         at: CheckContext<'_>,

@@ -1,8 +1,8 @@
 //! S8: acknowledged proposals survive any crash of all voters, and the loss of a minority of disks.
 //!
 //! The checker tests two things. When a proposal takes effect, enough voters must have it on disk
-//! that one copy remains after the loss of any minority. This finds a risk without a crash at the
-//! worst moment. Later, each node must find an acknowledged event at its index.
+//! that one replica remains after the loss of any minority. This finds a risk without a crash at
+//! the worst moment. Later, each node must find an acknowledged event at its index.
 
 use std::collections::BTreeMap;
 
@@ -70,7 +70,7 @@ impl Replicas {
         replicas
     }
 
-    /// Returns whether a copy remains after the loss of any minority of disks.
+    /// Returns whether a replica remains after the loss of any minority of disks.
     pub fn is_safe(self) -> bool {
         self.on_disk > 0 && self.on_disk + self.lost > self.voters.saturating_sub(1) / 2
     }
@@ -79,13 +79,13 @@ impl Replicas {
 /// The checker of S8.
 #[derive(Debug, Default)]
 pub struct DurabilityChecker {
-    /// Events that took effect with too few copies on disk.
+    /// Events that took effect with too few replicas on disk.
     unsafe_events: BTreeMap<Index, Replicas>,
     acknowledged: BTreeMap<Index, (Digest256, NodeName)>,
 }
 
 impl DurabilityChecker {
-    /// Records the copies of a proposal that took effect with the event at `index`.
+    /// Records the replicas of a proposal that took effect with the event at `index`.
     pub fn committed(&mut self, index: Index, replicas: Replicas) {
         if !replicas.is_safe() {
             self.unsafe_events.insert(index, replicas);

@@ -10,7 +10,7 @@ use crate::traffic::MessageKind;
 /// What a frame did to its receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FrameEffect {
-    /// No lasting change: the frame was dropped or answered.
+    /// No lasting change: the frame was dropped, or got a response.
     Ignored,
     /// The frame changed what the receiver knows, stores or wants.
     Accepted,

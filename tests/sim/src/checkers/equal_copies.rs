@@ -1,6 +1,7 @@
-//! S18: a difference between copies is found in bounded time, and equal copies are never reported.
+//! S18: a difference between replicas is found in bounded time, and equal replicas are never
+//! reported.
 //!
-//! The checker uses no digest of the nodes. It compares the whole content of their copies, and it
+//! The checker uses no digest of the nodes. It compares the whole content of their replicas, and it
 //! knows which ones a scenario has changed.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,12 +14,12 @@ use super::{CheckContext, Invariant, Violation, ask_region, content_of, incomple
 use crate::network::Slot;
 use crate::world::World;
 
-/// What a node says about the copies of a Raft group, if it finds that they differ.
+/// What a node says about the replicas of a Raft group, if it finds that they differ.
 #[derive(Debug)]
 pub struct DifferenceReport {
     /// The Raft group.
     pub group: GroupId,
-    /// The voters whose copies it takes for wrong. Empty if it has not decided that.
+    /// The voters whose replicas it takes for wrong. Empty if it has not decided that.
     pub blamed: BTreeSet<Slot>,
     /// All that it knows, as text.
     pub details: String,
@@ -27,15 +28,15 @@ pub struct DifferenceReport {
 /// The checker of the reports.
 #[derive(Debug, Default)]
 pub struct EqualCopiesChecker {
-    /// The voters whose copies of the region are wrong. `None` unless a scenario has caused a
+    /// The voters whose replicas of the region are wrong. `None` unless a scenario has caused a
     /// difference.
     wrong: Option<BTreeSet<Slot>>,
     is_reported: bool,
 }
 
 impl EqualCopiesChecker {
-    /// A checker for the time in which the copies of the region differ. Without a majority, none is
-    /// wrong.
+    /// A checker for the time in which the replicas of the region differ. Without a majority, none
+    /// is wrong.
     pub fn with_difference(wrong: &[Slot]) -> Self {
         EqualCopiesChecker {
             wrong: Some(wrong.iter().copied().collect()),
@@ -82,7 +83,7 @@ impl EqualCopiesChecker {
     }
 }
 
-/// Groups voters by the content of their copies. `None` unless all copies are whole, and have
+/// Groups voters by the content of their replicas. `None` unless all replicas are whole, and have
 /// applied the same commands.
 pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>> {
     let mut positions = BTreeSet::new();
@@ -107,7 +108,7 @@ pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>
     Some(groups.into_values().collect())
 }
 
-/// An outvoted copy refuses to read the records that differ.
+/// An outvoted replica refuses to read the records that differ.
 fn is_readable(region: &Region) -> bool {
     region.streams().all(|status| {
         let stream = status.name;

@@ -31,7 +31,7 @@ enum HealthAspect {
     Members,
     /// The number of voters is right.
     Voters,
-    /// The region has the same voters as the control plane, and all have the same copy.
+    /// The region has the same voters as the control plane, and all have the same replica.
     Region,
 }
 

@@ -124,7 +124,7 @@ impl IntactCopiesChecker {
         );
     }
 
-    /// All copies are whole again.
+    /// All replicas are whole again.
     pub fn forget_faults(&mut self) {
         self.hit.clear();
     }
@@ -267,7 +267,7 @@ impl IntactCopiesChecker {
     }
 }
 
-/// For L5: what is not whole about the copy of a node, in its memory or after a restart.
+/// For L5: what is not whole about the replica of a node, in its memory or after a restart.
 pub fn incomplete_copy(node: &SimNode) -> Option<String> {
     let Some(running) = running_region(node) else {
         return Some("it has no copy".to_owned());

@@ -11,7 +11,7 @@ use crate::program::command_of;
 /// The checker of S19.
 #[derive(Debug, Default)]
 pub struct JournalChecker {
-    /// The lines that a result or an answer has shown, by their numbers.
+    /// The lines that a result or a response has shown, by their numbers.
     known: BTreeMap<usize, String>,
     refused: BTreeSet<String>,
 }

@@ -1,8 +1,8 @@
-//! S12: no recovery, restore or change of voters deletes a copy of a region that has acknowledged
-//! records which no running group holds.
+//! S12: no recovery, restore or change of voters deletes a replica of a region that has
+//! acknowledged records which no running group holds.
 //!
 //! Scenarios write records with unique bodies. The checker searches the bytes on disk for them, so
-//! it does not depend on how a node sets a copy aside.
+//! it does not depend on how a node sets a replica aside.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! S7: acknowledged proposals and reads are linearizable.
 //!
 //! A register is the version of one member's addresses. A proposal raises it or is refused as
-//! outdated; a read finds it in the view of the node that answered. The history of a register is
+//! outdated; a read finds it in the view of the node that responded. The history of a register is
 //! checked in windows (compare Herlihy and Wing, "Linearizability", 1990).
 
 mod order;
@@ -171,7 +171,7 @@ fn response_of(pending: Pending, reply: &Reply, view: Option<&View>) -> Register
         (RegisterOperation::Raise(_), Reply::Proposed(Outcome::Refused(_)))
         | (RegisterOperation::Read, Reply::NotReadable) => RegisterResponse::NoEffect,
         (RegisterOperation::Read, Reply::Readable { .. }) => {
-            // A node that does not know the member cannot answer.
+            // A node that does not know the member cannot respond.
             let member = view.and_then(|view| view.cluster_state.member(pending.member));
             member.map_or(RegisterResponse::NoEffect, |member| {
                 RegisterResponse::Read(member.address_seq)

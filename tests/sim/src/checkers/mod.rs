@@ -105,13 +105,13 @@ pub enum Invariant {
     /// After all voters have applied the revocation of a credential, no target of its runs that was
     /// still waiting starts.
     S11,
-    /// No recovery, restore or change of voters deletes a copy of a region that has acknowledged
+    /// No recovery, restore or change of voters deletes a replica of a region that has acknowledged
     /// records which no running group holds.
     S12,
-    /// No repair, transfer or recovery lowers the number of intact copies of a record, unless a
+    /// No repair, transfer or recovery lowers the number of intact replicas of a record, unless a
     /// majority has it intact.
     S13,
-    /// A fault that ends before its time limit changes no vote, copy, session or bound entry.
+    /// A fault that ends before its time limit changes no vote, replica, session or bound entry.
     S14,
     /// An ephemeral host keeps its name for as long as promised. Afterwards its key is not a
     /// member, and its waiting runs never start.
@@ -120,13 +120,13 @@ pub enum Invariant {
     S16,
     /// A subscriber never stops serving a healthy host of its own site.
     S17,
-    /// A difference between copies is found and repaired in bounded time. Equal copies are never
-    /// reported.
+    /// A difference between replicas is found and repaired in bounded time. Equal replicas are
+    /// never reported.
     S18,
     /// A state machine has each acknowledged command once, with the result that was acknowledged,
     /// and no refused one.
     S19,
-    /// A node without the program of a state machine never votes in its group.
+    /// A node without the application of a state machine never votes in its group.
     S20,
     /// The version of a state machine rises only if all its voters support it. An orderly stop
     /// leaves no applied command to replay.
@@ -137,14 +137,14 @@ pub enum Invariant {
     L1,
     /// Crashed members are removed, and no running member is evicted.
     L2,
-    /// While a majority of the voters is healthy and connected, members get answers to reads and
+    /// While a majority of the voters is healthy and connected, members get responses to reads and
     /// proposals in time.
     L3,
-    /// A voter that does not answer the leader is reported, and replaced if another member can take
-    /// its place.
+    /// A voter that does not respond to the leader is reported, and replaced if another member can
+    /// take its place.
     L4,
     /// If each record is intact on some running voter, and the logs of a majority are intact, all
-    /// copies become whole without an operator.
+    /// replicas become whole without an operator.
     L5,
     /// On a link that carries anything, every transfer ends, and its bytes are a small multiple of
     /// its size. A ship stays within its budget.

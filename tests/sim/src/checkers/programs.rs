@@ -1,7 +1,8 @@
-//! S20 and S21: only a node with the program takes part in its state machine, and the version rises
-//! only if all voters support it.
+//! S20 and S21: only a node with the application takes part in its state machine, and the version
+//! rises only if all voters support it.
 //!
-//! The checker knows which program each node really runs. It uses nothing that the nodes declare.
+//! The checker knows which application each node really runs. It uses nothing that the nodes
+//! declare.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +15,10 @@ use crate::world::World;
 /// The checker of S20 and S21.
 #[derive(Debug, Default)]
 pub struct ProgramChecker {
-    /// The nodes that have ever run a program. They stay among the voters until they are replaced.
+    /// The nodes that have ever run an application. They stay among the voters until they are
+    /// replaced.
     hosts: BTreeSet<Slot>,
-    /// The highest version that a copy has had.
+    /// The highest version that a replica has had.
     version: u32,
 }
 

@@ -1,16 +1,16 @@
 //! S7, S8 and S9 for regions: everything that clients are told about records is true.
 //!
-//! Each answer names a revision: the one that a write got, or the last one that a read includes. So
-//! the order of all operations is known, and the checker only has to verify it (compare Herlihy and
-//! Wing, "Linearizability", 1990):
+//! Each response names a revision: the one that a write got, or the last one that a read includes.
+//! So the order of all operations is known, and the checker only has to verify it (compare Herlihy
+//! and Wing, "Linearizability", 1990):
 //!
 //! - S7: the revision of an operation is not below that of any operation that ended before it
 //!   started.
-//! - S7: the answer is right for this revision, according to the records that the voters have
+//! - S7: the response is right for this revision, according to the records that the voters have
 //!   committed.
 //! - S8: when a record takes effect, enough voters have it on disk.
 //! - S9: a reader gets every record after its position, or an announced gap.
-//! - S9: no lifetime ends before the time that a client was told.
+//! - S9: no TTL ends before the time that a client was told.
 
 mod consumers;
 mod history;
@@ -47,7 +47,7 @@ pub enum RegionRequest {
     Ask {
         /// The query.
         query: Query,
-        /// Whether the answer must include everything that was acknowledged before.
+        /// Whether the response must include everything that was acknowledged before.
         is_linearizable: bool,
     },
 }
@@ -59,7 +59,7 @@ pub enum RegionReply {
     Accepted(Reply),
     /// The region has refused the change or the query.
     Refused(Refusal),
-    /// Nothing was changed, or there is no answer.
+    /// Nothing was changed, or there is no response.
     Failed,
     /// The change may have happened, or may still happen.
     Unknown,
@@ -113,7 +113,7 @@ struct Pending {
     completed_before: Revision,
 }
 
-/// The checker of the answers of a region.
+/// The checker of the responses of a region.
 #[derive(Debug, Default)]
 pub struct RegionChecker {
     /// The committed records.
@@ -135,7 +135,7 @@ impl RegionChecker {
     /// text on disk.
     ///
     /// # Errors
-    /// S9, if a batch was written twice, or a lifetime ended too early.
+    /// S9, if a batch was written twice, or a TTL ended too early.
     pub fn voter_applied(
         &mut self,
         at: CheckContext<'_>,
@@ -262,7 +262,7 @@ impl RegionChecker {
         })
     }
 
-    /// Remembers the lifetimes of acknowledged records.
+    /// Remembers the TTLs of acknowledged records.
     fn note_lifetimes(&mut self, records: &[NewRecord], reply: &RegionReply, sent_at: Time) {
         let RegionReply::Accepted(Reply::Written(Written { first, count })) = reply else {
             return;
@@ -390,7 +390,7 @@ impl RegionChecker {
         Ok(())
     }
 
-    /// Checks an answer. `completed_before` is set if the read was linearizable.
+    /// Checks a response. `completed_before` is set if the read was linearizable.
     fn check_answer(
         &mut self,
         query: &Query,
@@ -543,7 +543,7 @@ impl RegionChecker {
     }
 }
 
-/// Whether a node has answered with these records.
+/// Whether a node has responded with these records.
 fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
     found.len() == expected.len()
         && found
@@ -552,7 +552,7 @@ fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
             .all(|(copy, record)| is_copy(copy, record))
 }
 
-/// Asks a copy of a region. Fails if the copy misses a record that the answer needs.
+/// Asks a replica of a region. Fails if the replica misses a record that the response needs.
 pub(crate) fn ask(region: &Region, query: &Query) -> Result<RegionReply, ReadError> {
     Ok(RegionReply::of_answer(
         query,
@@ -567,7 +567,7 @@ fn encoded_answer(region: &Region, query: &Query) -> Result<Vec<u8>, ReadError> 
     Ok(answer.expect("a query that must not wait has an answer"))
 }
 
-/// All that must be equal in two whole copies: the snapshot, and what follows from the indexes.
+/// All that must be equal in two whole replicas: the snapshot, and what follows from the indexes.
 pub(crate) fn content_of(region: &Region) -> Vec<u8> {
     let mut bytes = Vec::new();
     region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);

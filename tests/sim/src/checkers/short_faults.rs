@@ -1,4 +1,4 @@
-//! S14: a fault that ends before its time limit changes no vote, copy, session or bound entry.
+//! S14: a fault that ends before its time limit changes no vote, replica, session or bound entry.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -55,7 +55,7 @@ impl ShortFaultChecker {
     }
 }
 
-/// The votes that the control plane has chosen, and the copies that these members have.
+/// The votes that the control plane has chosen, and the replicas that these members have.
 fn votes(world: &World) -> BTreeSet<String> {
     let Some(state) = world.cluster_state() else {
         return BTreeSet::new();
@@ -105,7 +105,7 @@ fn ties(world: &World) -> BTreeSet<String> {
     ties
 }
 
-/// The sessions in the most recent copy of the region.
+/// The sessions in the most recent replica of the region.
 pub(crate) fn session_ids(world: &World) -> BTreeSet<String> {
     let list = |region: &Region| {
         let stream = StreamName::sessions();

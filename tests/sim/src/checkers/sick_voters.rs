@@ -1,7 +1,7 @@
 //! L7: a sick voter is never worse than a dead one.
 //!
 //! While only a minority is sick, a client on a healthy host takes a lock, writes a key, reads it,
-//! and releases the lock. It repeats each request until that succeeds, which may take as long as
+//! and releases the lock. It retries each request until that succeeds, which may take as long as
 //! after the crash of a leader.
 
 use std::time::Duration;
@@ -19,7 +19,7 @@ use crate::world::World;
 const KEY: &str = "guarded";
 const AUTHOR: &str = "simulated";
 const PAUSE: Duration = Duration::from_millis(100);
-/// No session ends by itself while the client needs it.
+/// No session expires while the client needs it.
 const SESSION_LIFETIME_MS: u64 = 600_000;
 
 #[derive(Clone, Copy, Debug)]

@@ -16,7 +16,7 @@ use crate::network::Slot;
 use crate::region_clients::RegionClients;
 use crate::world::CutDirection;
 
-/// Number of damaged copies, if no duration is given.
+/// Number of damaged replicas, if no duration is given.
 const DEFAULT_ROUNDS: u32 = 3;
 /// Clients use the cluster for this long before the damage.
 const CLIENT_TIME: Duration = Duration::from_secs(2);

@@ -1,7 +1,7 @@
 //! The scenario `damaged-files`: the files of records of all voters get faults while clients use
 //! the region.
 //!
-//! In each round, faults overlap, but each record stays intact somewhere. Then all copies must
+//! In each round, faults overlap, but each record stays intact somewhere. Then all replicas must
 //! become whole and equal. At the end, some records are damaged on all voters, and an operator
 //! salvages them.
 
@@ -41,7 +41,7 @@ const REPAIR_LIMIT: Duration = Duration::from_secs(90);
 /// How often [`FileWatch`] acts. A node replaces its snapshot less often.
 const WATCH_INTERVAL: Duration = Duration::from_millis(160);
 const REPAIR_CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// A worker may have applied more than its machine knows, so two copies differ only if they do at
+/// A worker may have applied more than its machine knows, so two replicas differ only if they do at
 /// this many checks.
 const MAX_COMPARISONS: u32 = 10;
 

@@ -1,8 +1,8 @@
 //! Faults that lose nothing, but make messages arrive late and in another order: held links, and a
 //! paused leader.
 //!
-//! They find answers that are taken for those of later requests. `chaos` mixes them with its other
-//! faults. Other scenarios call [`ScenarioRun::run_with_delays`].
+//! They find responses that are taken for those of later requests. `chaos` mixes them with its
+//! other faults. Other scenarios call [`ScenarioRun::run_with_delays`].
 
 use std::time::Duration;
 
@@ -72,7 +72,7 @@ impl ScenarioRun<'_> {
     }
 
     /// Pauses the leader of the cluster or of the region while it confirms reads of all voters. The
-    /// others repeat theirs, and usually elect another leader. After its pause, the leader gets a
+    /// others retry theirs, and usually elect another leader. After its pause, the leader gets a
     /// new read, and then the held packets of one voter after another.
     pub(super) fn pause_a_leader(&mut self) -> Result<(), Violation> {
         let leader = if self.rng.below(3) == 0 {
@@ -87,7 +87,7 @@ impl ScenarioRun<'_> {
             self.hold_link(leader, other, REQUEST_TIME);
             self.read_at(other)?;
         }
-        // With three voters, only this read needs answers of the followers.
+        // With three voters, only this read needs responses of the followers.
         self.read_at(leader)?;
         self.run_for(REQUEST_TIME)?;
         let pause = self.millis(500, 3_000);

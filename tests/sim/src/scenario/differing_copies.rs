@@ -1,9 +1,9 @@
-//! The scenario `differing-copies`: the copies of the region come to differ, although all checksums
-//! are right.
+//! The scenario `differing-copies`: the replicas of the region come to differ, although all
+//! checksums are right.
 //!
-//! The voters must find that in time, and blame no right copy (S18). Then all copies must get the
-//! content of the majority, or that which an operator has chosen. Keys and locks go on meanwhile
-//! (L7).
+//! The voters must find that in time, and blame no right replica (S18). Then all replicas must get
+//! the content of the majority, or that which an operator has chosen. Keys and locks go on
+//! meanwhile (L7).
 
 mod causes;
 
@@ -25,9 +25,9 @@ use crate::world::World;
 
 /// The voters report a difference within this time.
 pub(super) const REPORT_LIMIT: Duration = Duration::from_secs(10);
-/// All copies are equal within this time after the report.
+/// All replicas are equal within this time after the report.
 pub(super) const REPAIR_TIMEOUT: Duration = Duration::from_secs(60);
-/// An operator repeats a request to compare after this time.
+/// An operator retries a request to compare after this time.
 pub(super) const REQUEST_INTERVAL: Duration = Duration::from_secs(2);
 /// It is not a multiple of the intervals of the clients, so that some checks fall between their
 /// commands.
@@ -58,7 +58,7 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Asks for comparisons until each voter has a new verdict that all copies are equal, and
+    /// Asks for comparisons until each voter has a new verdict that all replicas are equal, and
     /// reports nothing else.
     pub(super) fn verify_copies(
         &mut self,
@@ -170,7 +170,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// In a long run, a copy differs so often that its voter stops it, and waits for an operator.
+    /// In a long run, a replica differs so often that its voter stops it, and waits for an
+    /// operator.
     fn restart_stopped_copies(&mut self, voters: &[Slot]) -> Result<(), Violation> {
         if self.options.duration.is_none() {
             return Ok(());

@@ -26,7 +26,7 @@ use crate::world::World;
 
 const NAME: &str = "spot";
 const FORGET_AFTER: Duration = Duration::from_secs(45);
-/// The interval of checks and of repeated requests.
+/// The interval of checks and of retries.
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The time limit of each step. A new leader counts [`FORGET_AFTER`] again.
 const STEP_LIMIT: Duration = Duration::from_mins(3);

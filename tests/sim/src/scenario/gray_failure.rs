@@ -2,7 +2,7 @@
 //! or stops.
 //!
 //! Its disk hangs or is slow, its link to the leader is cut, it crashes, or it pauses. All others
-//! are healthy, so members must get answers. A voter that does not answer the leader must be
+//! are healthy, so members must get responses. A voter that does not respond to the leader must be
 //! reported and replaced.
 
 use std::time::Duration;
@@ -35,7 +35,7 @@ enum Impairment {
 }
 
 impl Impairment {
-    /// Returns whether the voter does not answer the leader, although it answers probes.
+    /// Returns whether the voter does not respond to the leader, although it responds to probes.
     fn is_silent(self) -> bool {
         matches!(self, Impairment::DiskHangs | Impairment::LinkToLeader(_))
     }
@@ -95,7 +95,7 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy_without_clients()
     }
 
-    /// Checks L4 for a voter that has just stopped answering the leader.
+    /// Checks L4 for a voter that has just stopped responding to the leader.
     fn expect_replacement(
         &mut self,
         voter: Slot,
@@ -106,7 +106,7 @@ impl ScenarioRun<'_> {
         let bounds = self.world.bounds();
         let report = bounds.report();
         let replacement = bounds.replacement();
-        // If only the link to the leader is cut, the voter answers again once another voter leads.
+        // If only the link to the leader is cut, the voter responds again once another voter leads.
         let leader = match impairment {
             Impairment::LinkToLeader(_) => self.world.leader(),
             _ => None,

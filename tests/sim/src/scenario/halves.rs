@@ -1,5 +1,5 @@
 //! The scenario `halves`: random halves of the nodes cannot reach each other. Afterwards, all must
-//! return by themselves.
+//! return automatically.
 
 use std::time::Duration;
 

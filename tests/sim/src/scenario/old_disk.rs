@@ -1,8 +1,8 @@
 //! The scenario `old-disk`: a voter is started from an old copy of its disk, and soon afterwards
 //! the leader crashes.
 //!
-//! Only these two had acknowledged the last changes, because the other voters were cut off. So the
-//! changes survive only if the voter notices that its disk is old, and does not vote.
+//! Only these two had acknowledged the last changes, because the other voters were partitioned. So
+//! the changes survive only if the voter notices that its disk is old, and does not vote.
 
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
 //! The scenario `recovery`: the cluster loses the majority of its voters, and an operator continues
 //! it with one that is left. Or it loses all voters, and a new one continues from a backup.
 //!
-//! The other voters lose their disks, or are only stopped, or are only cut off and continue without
-//! the survivor. In the last two cases they return later, and must follow the new generation. Hosts
-//! join and processes restart while the members learn of it. A region must outlast all this
-//! (`region_recovery.rs`).
+//! The other voters lose their disks, or are only stopped, or are only partitioned and continue
+//! without the survivor. In the last two cases they return later, and must follow the new
+//! generation. Hosts join and processes restart while the members learn of it. A region must
+//! outlast all this (`region_recovery.rs`).
 
 use std::time::Duration;
 
@@ -165,7 +165,7 @@ impl ScenarioRun<'_> {
     }
 
     /// Hosts join and processes restart. The survivor restarts only when its recovery is durable;
-    /// otherwise the operator would repeat it.
+    /// otherwise the operator would retry it.
     fn disturb(&mut self, survivor: Slot) -> Result<(), Violation> {
         for _ in 0..self.rng.below(MAX_DISTURBANCES + 1) {
             let pause = self.rng.duration_below(DISTURBANCE_PAUSE);

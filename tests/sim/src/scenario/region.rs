@@ -1,5 +1,5 @@
 //! The scenario `region`: five hosts take part in a region of their own, of which three are its
-//! voters. They crash, lose their disks, are cut off, leave and return while clients use the
+//! voters. They crash, lose their disks, are partitioned, leave and return while clients use the
 //! region. The voters of the cluster fail as well.
 
 use std::time::Duration;

@@ -24,7 +24,7 @@ const VOTERS: u8 = 3;
 const WRITE_TIME: Duration = Duration::from_secs(7);
 /// The hosts notice within this time that voters of the region have failed.
 const NOTICE_TIME: Duration = Duration::from_secs(15);
-/// The operator repeats `region recover` this often before the region must work.
+/// The operator retries `region recover` this often before the region must work.
 const RECOVERY_ATTEMPTS: u32 = 6;
 
 /// The region as the cluster state lists it, if it has started.
@@ -141,7 +141,7 @@ impl ScenarioRun<'_> {
     }
 
     /// A voter is replaced while it restarts. It returns when all others have lost their disks, so
-    /// it has the last copy.
+    /// it has the last replica.
     fn replace_voter_and_lose_the_others(&mut self, voter: Slot) -> Result<(), Violation> {
         self.world.kill(voter);
         self.run_for(NOTICE_TIME * 3)?;
@@ -194,7 +194,7 @@ impl ScenarioRun<'_> {
         Ok(None)
     }
 
-    /// Recovers the region unless it works. Its revisions must then be above those of all copies.
+    /// Recovers the region unless it works. Its revisions must then be above those of all replicas.
     pub(super) fn recover_region_if_lost(&mut self) -> Result<(), Violation> {
         for _ in 0..RECOVERY_ATTEMPTS {
             self.run_for(NOTICE_TIME)?;
@@ -231,7 +231,7 @@ impl ScenarioRun<'_> {
     }
 
     /// The cluster was recovered. If a majority of the region's voters has kept its ids, it must
-    /// have continued by itself.
+    /// have continued automatically.
     pub(super) fn continue_region(
         &mut self,
         before: Option<(GroupId, BTreeSet<NodeId>)>,
@@ -239,8 +239,8 @@ impl ScenarioRun<'_> {
         let Some((group, voters)) = before else {
             return Ok(());
         };
-        // Voters of the cluster that were only cut off may have changed the voters of the region
-        // since.
+        // Voters of the cluster that were only partitioned may have changed the voters of the
+        // region since.
         let replicas = self
             .world
             .region_copies()

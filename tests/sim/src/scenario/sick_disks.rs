@@ -1,7 +1,7 @@
 //! The scenario `sick-disks`: the disks of a minority of the voters misplace blocks, forget writes,
 //! or fill, while clients use the region.
 //!
-//! No answer may be wrong (S7 to S9), and keys and locks must go on (L7). Afterwards all copies
+//! No response may be wrong (S7 to S9), and keys and locks must go on (L7). Afterwards all replicas
 //! must be whole and equal (L5), and no comparison may find a difference (S18).
 
 mod misplaced_blocks;
@@ -192,7 +192,7 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// The region of one voter goes back, or its whole disk.
+    /// The region of one voter rolls back, or its whole disk.
     fn go_back_to_older_state(&mut self, voters: &[Slot]) -> Result<(), Violation> {
         let slot = self.draw_minority(voters)[0];
         self.world.back_up_disk(slot);

@@ -33,7 +33,7 @@ pub(super) const SHIP_LINK: SlowLink = SlowLink {
 /// One ship in this many has a DNS server, which holds the whole cluster in memory.
 const SHIPS_PER_SERVER: u32 = 50;
 const DEFAULT_ROUNDS: u32 = 3;
-/// After this time, a ship counts as cut off, and has compared its configs with the shore.
+/// After this time, a ship counts as partitioned, and has compared its configs with the shore.
 const ROUND: Duration = Duration::from_secs(130);
 /// A site follows a change of its own hosts within this time. Most crashes take a fifth of it.
 const LOCAL_LIMIT: Duration = Duration::from_secs(20);
@@ -139,7 +139,7 @@ impl ScenarioRun<'_> {
     }
 
     pub(super) fn run_sites(&mut self) -> Result<(), Violation> {
-        // A measurement would wait for the nodes that are cut off.
+        // A measurement would wait for the nodes that are partitioned.
         self.world.set_measuring(false);
         self.wait_for_write_back()?;
         let begin = self.world.now();
@@ -205,7 +205,7 @@ impl ScenarioRun<'_> {
         })
     }
 
-    /// A host fails while its site has the link, and returns when the site is cut off.
+    /// A host fails while its site has the link, and returns when the site is partitioned.
     fn return_after_cut(&mut self, site: &ServedSite) -> Result<(), Violation> {
         let host = self.rng.sample(&site.hosts, 1)[0];
         self.world.kill_with_intact_spare(host);
@@ -220,8 +220,8 @@ impl ScenarioRun<'_> {
         self.run_for(LOCAL_LIMIT)
     }
 
-    /// A ship goes back to an older version while it is away, and the shore enables a feature. The
-    /// ship must work until it is upgraded.
+    /// A ship is downgraded while it is away, and the shore enables a feature. The ship must work
+    /// until it is upgraded.
     fn refuse_for_version(&mut self, ship: &ServedSite) -> Result<(), Violation> {
         let voters = self.voters();
         self.world.cut_site_of(ship.server, true);

@@ -19,7 +19,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(8);
 /// The writes, and then the reads, fill the link for about this long at most.
 const LOAD_TIME: Duration = Duration::from_secs(20);
 const MAX_WRITES: u64 = 16;
-/// The answers to all reads do not fit into a send queue.
+/// The responses to all reads do not fit into a send queue.
 const MAX_READ_BYTES: u64 = 2 * MAX_QUEUED_BYTES as u64;
 /// The time limit of a request, without the time that large bodies occupy the link.
 const SMALL_REQUEST_LIMIT: Duration = Duration::from_secs(10);
@@ -28,13 +28,13 @@ const SMALL_REQUEST_INTERVAL: Duration = Duration::from_millis(500);
 /// The nodes behind slow links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Placement {
-    /// The client, which is a plain host on a ship.
+    /// The client, which is a non-voter on a ship.
     DistantHost,
     /// The client, which is a voter.
     Voter,
-    /// Each voter, in its own data centre. The client is a plain host.
+    /// Each voter, in its own data centre. The client is a non-voter.
     AllVoters,
-    /// The client, which is a plain host. Its link is fast enough for very many reads.
+    /// The client, which is a non-voter. Its link is fast enough for very many reads.
     NearHost,
 }
 

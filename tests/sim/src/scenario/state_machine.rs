@@ -1,8 +1,9 @@
-//! The scenario `state-machine`: the life of a program's state machine, while a client uses it.
+//! The scenario `state-machine`: the life of an application's state machine, while a client uses
+//! it.
 //!
 //! It gets hosts of its own, and the voters of the cluster are daemons. Then it has the faults of
-//! the scenario `region`, a second version, a faulty program, and a recovery. After each step, all
-//! its voters must have all acknowledged commands.
+//! the scenario `region`, a second version, a faulty application, and a recovery. After each step,
+//! all its voters must have all acknowledged commands.
 
 mod origin;
 mod upgrade;
@@ -75,8 +76,8 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// The state machine must have all its voters, and take commands. Then each copy must get all
-    /// that the client knows.
+    /// The state machine must have all its voters, and take commands. Then each replica must get
+    /// all that the client knows.
     fn check_journals(&mut self) -> Result<(), Violation> {
         self.journal_client().is_busy = true;
         self.require("it does not get its voters", |world| {
@@ -135,7 +136,7 @@ impl ScenarioRun<'_> {
         self.check_journals()
     }
 
-    /// A voter loses its disk, or starts the daemon instead of the program. The spare host must
+    /// A voter loses its disk, or starts the daemon instead of the application. The spare host must
     /// replace it.
     fn lose_a_host(&mut self) -> Result<(), Violation> {
         let lost = self.region_voter_slots()[0];
@@ -154,7 +155,7 @@ impl ScenarioRun<'_> {
     }
 
     /// The recovery must keep each command that the last voter has on its disk. The others may
-    /// return with their copies.
+    /// return with their replicas.
     fn lose_majority_of_hosts(&mut self) -> Result<(), Violation> {
         let voters = self.region_voter_slots();
         self.run_for_millis(0, 500)?;
@@ -176,7 +177,7 @@ impl ScenarioRun<'_> {
             .majority_lost(|command| logs.iter().any(|log| has_record(log, command.as_bytes())));
         match self.rng.below(3) {
             0 => self.restart_with(voters[0], self.world.node(voters[0]).program)?,
-            // A daemon must hand its copy to the spare host.
+            // A daemon must hand its replica to the spare host.
             1 => self.restart_with(voters[0], None)?,
             _ => {}
         }
@@ -186,7 +187,8 @@ impl ScenarioRun<'_> {
         self.check_journals()
     }
 
-    /// The cluster loses its majority. Each copy has all commands before that, so none may be lost.
+    /// The cluster loses its majority. Each replica has all commands before that, so none may be
+    /// lost.
     fn recover_cluster(&mut self) -> Result<(), Violation> {
         self.journal_client().is_busy = false;
         self.run_for(REPLY_TIME)?;

@@ -134,7 +134,7 @@ impl World {
         TimeBounds::new(&self.shared.settings, self.nodes.len())
     }
 
-    /// Returns whether a node reports that the voter `id` does not answer the leader.
+    /// Returns whether a node reports that the voter `id` does not respond to the leader.
     pub fn is_reported(&self, id: NodeId) -> bool {
         let processes = self.nodes.iter().filter_map(|node| node.process.as_ref());
         let is_about = |problem: &hivemind_core::problem::Problem| {

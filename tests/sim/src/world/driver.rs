@@ -271,8 +271,8 @@ impl World {
         self.apply_effects(slot, fenced)
     }
 
-    /// Gives an input that has an answer to a machine, and carries out its effects. `None` if no
-    /// process runs there.
+    /// Gives an input that has an [`InputAnswer`] to a machine, and carries out its effects. `None`
+    /// if no process runs there.
     pub(super) fn answer_to(
         &mut self,
         slot: Slot,

@@ -47,7 +47,7 @@ pub(crate) enum SimEvent {
     WriteCompletes { slot: Slot, boot_count: u32 },
     /// A job of a process has written its files.
     JobEnds { slot: Slot, boot_count: u32 },
-    /// A query or a snapshot of a program ends.
+    /// A query or a snapshot of an application ends.
     ProgramJobEnds { slot: Slot, boot_count: u32 },
     /// The worker of a Raft group has run its task.
     TaskEnds {

@@ -21,7 +21,7 @@ use crate::network::{Recipient, Slot};
 use crate::node::{NodeKind, SimNode};
 use crate::traffic::read_frame_kind;
 
-/// Extra silence that other nodes may observe, because their probes and the answers take time.
+/// Extra silence that other nodes may observe, because their probes and the responses take time.
 const PROBE_LATENCY: Duration = Duration::from_millis(500);
 /// Interval between the frames of a flood.
 const FLOOD_INTERVAL: Duration = Duration::from_micros(500);

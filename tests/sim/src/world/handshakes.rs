@@ -9,11 +9,11 @@ use super::{SimEvent, World};
 use crate::checkers::Violation;
 use crate::network::{HandshakeResponse, Recipient, Slot};
 
-/// Time until the first flight of a handshake is repeated (RFC 9002 section 6.2.2: three times the
-/// initial round trip).
+/// Time until the first flight of a handshake is retransmitted (RFC 9002 section 6.2.2: three times
+/// the initial round trip).
 const REPEAT_AFTER: Duration = Duration::from_secs(1);
 
-/// Time without an answer after which the machine is notified. The attempt continues.
+/// Time without a response after which the machine is notified. The attempt continues.
 const UNANSWERED_AFTER: Duration = Duration::from_millis(1_200);
 
 /// With shared cores, a handshake counts towards the limit for this long. A slower one waits for
@@ -25,7 +25,7 @@ const COUNTED_FOR: Duration = Duration::from_millis(200);
 pub(crate) enum StepKind {
     /// The first message arrives at the called node.
     ClientHello,
-    /// The answer arrives at the caller.
+    /// The response arrives at the caller.
     ServerHello,
     /// The caller's proof arrives at the called node, which now has a connection.
     ClientFinished,
@@ -33,9 +33,9 @@ pub(crate) enum StepKind {
     Done,
     /// The caller learns that the called node is at a limit.
     Refused,
-    /// The caller repeats the first message, if there is no answer.
+    /// The caller retransmits the first message, if there is no response.
     Repeat,
-    /// The caller notifies its machine, if there is no answer.
+    /// The caller notifies its machine, if there is no response.
     NotifyUnanswered,
     /// The caller tries again after a refusal.
     Retry,

@@ -129,7 +129,7 @@ impl RequestPurpose {
 }
 
 impl PendingRequest {
-    /// Returns the request for the availability checker, if the control plane must answer it.
+    /// Returns the request for the availability checker, if the control plane must respond to it.
     fn client_request(&self) -> Option<ClientRequest> {
         match self.purpose {
             RequestPurpose::Publish

@@ -69,7 +69,7 @@ impl World {
     /// # Errors
     /// A violation that a checker found.
     pub fn query_journal(&mut self, slot: Slot) -> Result<Option<RequestId>, Violation> {
-        // A zero would be the probe, which no program gets.
+        // A zero would be the probe, which no application gets.
         let query = codec::encode(&1_u8).into();
         let input = |request| MachineInput::QueryGroup {
             request,
@@ -80,13 +80,13 @@ impl World {
         self.send_request(slot, RequestPurpose::UseRegion, input)
     }
 
-    /// The copy of a running node.
+    /// The replica of a running node.
     pub fn journal_at(&self, slot: Slot) -> Option<&[String]> {
         let node = self.node(slot);
         node.program?.lines(&node.process.as_ref()?.machine)
     }
 
-    /// The version of that copy. `None` before the cluster has the feature of version 0.1.3.
+    /// The version of that replica. `None` before the cluster has the feature of version 0.1.3.
     pub fn version_at(&self, slot: Slot, group: GroupId) -> Option<u32> {
         Some(self.comparison_at(slot, group)?.version?.current)
     }
@@ -108,7 +108,7 @@ impl World {
     }
 
     /// Checks S20 for writes that a node submits. Raft stores each vote and each entry before it
-    /// answers.
+    /// responds.
     pub(super) fn check_votes(&self, slot: Slot, writes: &[Write]) -> Result<(), Violation> {
         let is_vote = |write: &Write| matches!(write, Write::Raft { group, write: RaftWrite::Append { .. } } if group.is_state_machine());
         if self.node(slot).program.is_none() && writes.iter().any(is_vote) {

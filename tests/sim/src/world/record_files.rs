@@ -101,7 +101,7 @@ impl World {
         self.now + self.disks_rng.duration_below(limit)
     }
 
-    /// Runs a job of a program, and tells its machine.
+    /// Runs a job of an application, and tells its machine.
     pub(super) fn end_program_job(&mut self, slot: Slot) -> Result<(), Violation> {
         let workers = self.nodes[slot.index()]
             .process

@@ -59,7 +59,7 @@ impl World {
             .record_acknowledged(body, self.now);
     }
 
-    /// The copies of regions on all running nodes.
+    /// The replicas of regions on all running nodes.
     pub fn region_copies(&self) -> Vec<HostCopies> {
         self.nodes
             .iter()

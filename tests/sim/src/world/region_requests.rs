@@ -96,7 +96,7 @@ impl World {
         })
     }
 
-    /// Sends a query that needs no quorum. No checker gets the answer.
+    /// Sends a query that needs no quorum. No checker gets the response.
     ///
     /// # Errors
     /// A violation that a checker found.
@@ -214,7 +214,7 @@ impl World {
         Ok(subject)
     }
 
-    /// Returns the node with the most recent copy of the region.
+    /// Returns the node with the most recent replica of the region.
     pub fn region_copy(&self) -> Option<(Slot, Cow<'_, Region>)> {
         let nodes = self.nodes.iter().filter(|node| self.is_in_generation(node));
         let (_, slot) = nodes
@@ -235,7 +235,7 @@ impl World {
         leading.max().map(|(_, slot)| slot)
     }
 
-    /// Returns whether the copy of a voter is the same as the most recent one.
+    /// Returns whether the replica of a voter is the same as the most recent one.
     pub fn has_latest_region(&self, node: &SimNode) -> bool {
         let own = self
             .observed_region(node.slot)
@@ -249,7 +249,7 @@ impl World {
             .is_some_and(|view| view.cluster_state.epoch().generation == self.generation)
     }
 
-    /// Returns the state of a consumer according to the most recent copy of the region.
+    /// Returns the state of a consumer according to the most recent replica of the region.
     pub fn consumer_status(
         &self,
         stream: &StreamName,
@@ -321,7 +321,7 @@ impl World {
         checked
     }
 
-    /// Passes a reply to the checkers of the region, unless a former generation answered.
+    /// Passes a reply to the checkers of the region, unless a former generation responded.
     pub(super) fn check_region_reply(
         &mut self,
         slot: Slot,
@@ -382,8 +382,8 @@ impl World {
         Ok(())
     }
 
-    /// Returns the voters of the region, and the number of commands that the most recent copy has
-    /// applied.
+    /// Returns the voters of the region, and the number of commands that the most recent replica
+    /// has applied.
     pub fn region_voters(&self) -> Option<(BTreeSet<NodeId>, Index)> {
         let statuses = self
             .nodes

@@ -257,7 +257,7 @@ fn a_missing_lock_delay_and_half_a_transaction_are_found() {
     }
 }
 
-/// A run in which clients repeat all their transactions. Returns the number of these.
+/// A run in which clients retry all their transactions. Returns the number of these.
 fn run_with_repetitions(seed: u64, changes_keys: bool) -> Result<u64, Violation> {
     let mut clients = RepeatingClients::new(Rng::new(seed ^ 0x4E9E_0000_0000_0000), changes_keys);
     run_with_clients(seed, short_chaos::fast_settings(), |world| {

@@ -6,8 +6,8 @@
 //! fell, and the databases were overloaded.
 //!
 //! Here a node that announces a restart stays a member until it is back
-//! (`ControlOperation::AnnounceRestart`). A node that is silent for less than the suspicion time is not even
-//! probed by others. The configs of a restarting host stay active.
+//! (`ControlOperation::AnnounceRestart`). A node that is silent for less than the suspicion time is
+//! not even probed by others. The configs of a restarting host stay active.
 
 use std::time::Duration;
 

@@ -19,10 +19,9 @@ use crate::checkers::Replicas;
 /// A recovery raises the revision of a region by this much.
 const GENERATION_STEP: u64 = 1 << 32;
 
-/// A lifetime may end earlier by one part in this many, because the clocks of nodes may run too
-/// fast.
+/// A TTL may end earlier by one part in this many, because the clocks of nodes may run too fast.
 const CLOCK_ERROR: u32 = 50;
-/// A lifetime may also end earlier by this time, because the region counts in milliseconds.
+/// A TTL may also end earlier by this time, because the region counts in milliseconds.
 const ROUNDING: Duration = Duration::from_millis(2);
 
 /// The records of one stream. If it was deleted and created again, these are the records of all
@@ -70,9 +69,9 @@ pub struct RecordHistory {
     streams: BTreeMap<StreamName, StreamHistory>,
     /// The last revision that a voter has applied.
     last: Revision,
-    /// Records that took effect with too few copies on disk.
+    /// Records that took effect with too few replicas on disk.
     unsafe_records: BTreeMap<Revision, Replicas>,
-    /// Until when the lifetimes of records last, as clients were told.
+    /// Until when the TTLs of records last, as clients were told.
     lifetimes: BTreeMap<Revision, Time>,
     /// The bodies of all records. Each body is written once.
     bodies: BTreeSet<Bytes>,
@@ -98,7 +97,7 @@ impl RecordHistory {
     /// command with this text on disk.
     ///
     /// # Errors
-    /// Describes a batch that was written twice, or a lifetime that ended too early.
+    /// Describes a batch that was written twice, or a TTL that ended too early.
     pub(super) fn record(
         &mut self,
         region: &Region,
@@ -123,7 +122,7 @@ impl RecordHistory {
         };
         self.unseen.extend((first + 1..=last.0).map(Revision));
         for stream in names.iter().cloned() {
-            // A voter can apply more at once than one answer has.
+            // A voter can apply more at once than one response has.
             let mut records = Vec::new();
             let mut position = Some(self.last);
             while let Some(from) = position.map(ReadStart::After) {
@@ -166,7 +165,7 @@ impl RecordHistory {
                         self.unsafe_records.insert(record.revision, replicas);
                     }
                 }
-                // The region itself deletes subjects whose lifetime has ended.
+                // The region itself deletes subjects whose TTL has ended.
                 if record.is_deletion
                     && record.author.is_empty()
                     && let Some(ended) = history.newest(&record.subject, record.revision)
@@ -218,7 +217,7 @@ impl RecordHistory {
         }
     }
 
-    /// A client was told that a record has this lifetime from a request that it sent at `since`.
+    /// A client was told that a record has this TTL from a request that it sent at `since`.
     pub(super) fn lifetime_confirmed(
         &mut self,
         revision: Revision,
@@ -297,7 +296,7 @@ impl RecordHistory {
         self.streams.get(stream)?.records.get(&revision)
     }
 
-    /// The replicas of a record that took effect with too few copies on disk.
+    /// The replicas of a record that took effect with too few of them on disk.
     pub(super) fn unsafe_replicas(&self, revision: Revision) -> Option<Replicas> {
         self.unsafe_records.get(&revision).copied()
     }
@@ -397,8 +396,8 @@ impl RecordHistory {
     }
 }
 
-/// Whether a node has the right copy of a record. The end of a lifetime can differ, because each
-/// new leader moves it without a new revision.
+/// Whether a node has the right copy of a record. The end of a TTL can differ, because each new
+/// leader moves it without a new revision.
 pub(super) fn is_copy(copy: &Record, record: &Record) -> bool {
     let same_end = Record {
         expires: record.expires,

@@ -13,7 +13,7 @@ use crate::network::Slot;
 use crate::node::{NodeKind, SimNode};
 use crate::world::World;
 
-/// An announcement is repeated after this time, if the cluster state does not show it.
+/// An announcement is retried after this time, if the cluster state does not show it.
 const RETRY: Duration = Duration::from_secs(5);
 
 /// The time of each node's last announcement.

@@ -1,4 +1,4 @@
-//! The faults after which all copies must become whole without an operator.
+//! The faults after which all replicas must become whole without an operator.
 
 use std::time::Duration;
 
@@ -56,7 +56,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Returns the voter that must get a whole copy from the others, whose files will be damaged.
+    /// Returns the voter that must get a whole replica from the others, whose files will be
+    /// damaged.
     pub(super) fn sometimes_erase_a_disk(
         &mut self,
         voters: &[Slot],
@@ -113,7 +114,7 @@ impl ScenarioRun<'_> {
     }
 
     /// Flips a bit in some files of records or indexes, or destroys them. Leaves out what would hit
-    /// the last copy of a record.
+    /// the last replica of a record.
     fn damage_files(&mut self, slot: Slot) -> Result<(), Violation> {
         let node = self.world.node(slot);
         let is_running = node.process.is_some();

@@ -1,4 +1,4 @@
-//! Damages a record on all voters. The other streams must go on, and after the salvage all copies
+//! Damages a record on all voters. The other streams must go on, and after the salvage all replicas
 //! must be whole and equal.
 
 use hivemind_core::regions::{Region, Revision, StreamName};

@@ -1,4 +1,4 @@
-//! The ways in which copies come to differ.
+//! The ways in which replicas come to differ.
 
 use hivemind_core::regions::GLOBAL;
 use memchr::memmem;
@@ -24,7 +24,8 @@ pub(super) enum Cause {
     EffectOnLeader,
     /// It has another effect on each voter, so no majority agrees.
     EffectOnAll,
-    /// A majority goes back to an older state, and writes other records. Then the minority returns.
+    /// A majority rolls back to an older state, and writes other records. Then the minority
+    /// returns.
     OtherHistory,
 }
 
@@ -39,7 +40,7 @@ pub(super) const CAUSES: [Cause; 5] = [
 
 /// How a difference must end.
 pub(super) struct Difference {
-    /// Only wrong copies have this text.
+    /// Only wrong replicas have this text.
     pub(super) wrong_text: String,
     /// The voters that must set that text aside, because a majority had acknowledged it.
     pub(super) last_holders: Vec<Slot>,
@@ -134,7 +135,7 @@ impl ScenarioRun<'_> {
         leader: Slot,
         followers: &[Slot],
     ) -> Result<Difference, Violation> {
-        // No copy may be blamed before the operator has chosen.
+        // No replica may be blamed before the operator has chosen.
         self.world.expect_difference(&[]);
         let mark = self.change_effect(voters, followers, b"bcde")?;
         self.run_for_millis(1_000, 3_000)?;

@@ -16,7 +16,7 @@ use crate::world::World;
 /// The first of them has the role, but runs the daemon. So one host is spare.
 const HOSTS: u32 = 5;
 const VOTERS: u8 = 3;
-/// An operator repeats a command this often, with this pause.
+/// An operator retries a command this often, with this pause.
 const ATTEMPTS: u32 = 30;
 const ATTEMPT_TIME: Duration = Duration::from_secs(2);
 
@@ -24,10 +24,10 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(2);
 enum Origin {
     /// An operator creates it in a cluster of daemons.
     Created,
-    /// Programs with version 0.1.2 have founded the cluster, so the state machine has no entry at
-    /// first.
+    /// Applications with version 0.1.2 have founded the cluster, so the state machine has no entry
+    /// at first.
     Adopted,
-    /// Programs have founded the cluster.
+    /// Applications have founded the cluster.
     Founded,
 }
 
@@ -49,7 +49,7 @@ impl ScenarioRun<'_> {
         }
     }
 
-    /// Afterwards, no voter of the cluster runs the program.
+    /// Afterwards, no voter of the cluster runs the application.
     pub(super) fn begin_state_machine(&mut self) -> Result<(), Violation> {
         match self.origin() {
             Origin::Created => {
@@ -91,8 +91,8 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()
     }
 
-    /// The voters get version 0.1.3. Some of them crash or are cut off while they adopt the state
-    /// machine.
+    /// The voters get version 0.1.3. Some of them crash or are partitioned while they adopt the
+    /// state machine.
     fn upgrade_cluster(&mut self) -> Result<(), Violation> {
         let voters = self.voters();
         for &slot in &voters {

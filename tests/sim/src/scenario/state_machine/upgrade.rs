@@ -1,5 +1,5 @@
-//! The hosts of a state machine get other programs: a correct second version, and one with other
-//! results.
+//! The hosts of a state machine get other applications: a correct second version, and one with
+//! other results.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::world::World;
 const ROLLOUT_PAUSE: Duration = Duration::from_secs(3);
 
 impl ScenarioRun<'_> {
-    /// Kills a node if it runs, and starts a program or the daemon on its disk.
+    /// Kills a node if it runs, and starts an application or the daemon on its disk.
     pub(super) fn restart_with(
         &mut self,
         slot: Slot,
@@ -67,8 +67,8 @@ impl ScenarioRun<'_> {
         Ok(())
     }
 
-    /// Host by host, with orderly stops and with crashes. The first one may go back to the former
-    /// program, and come last again.
+    /// Host by host, with orderly stops and with crashes. The first one may roll back to the former
+    /// application, and come last again.
     pub(super) fn roll_out_second_version(&mut self) -> Result<(), Violation> {
         let hosts = self.slots(|node| node.program.is_some());
         let mut steps: Vec<_> = self
@@ -104,7 +104,7 @@ impl ScenarioRun<'_> {
     }
 
     /// S18: the voters report other results, and go on. The difference ends when an operator
-    /// chooses a copy.
+    /// chooses a replica.
     pub(super) fn run_faulty_program(&mut self) -> Result<(), Violation> {
         let group = self.journal_group();
         let voters = self.region_voter_slots();

@@ -1,4 +1,4 @@
-//! Faults that harm the copy of a voter without an error: its disk forgets or fills, or a bug
+//! Faults that harm the replica of a voter without an error: its disk forgets or fills, or a bug
 //! changes its data.
 
 use hivemind_core::ids::GroupId;
@@ -19,8 +19,8 @@ impl World {
         self.incidents.count(Incident::LostLogEnd);
     }
 
-    /// The region of a stopped node goes back to [`World::back_up_disk`]. Nothing on its disk shows
-    /// that.
+    /// The region of a stopped node rolls back to [`World::back_up_disk`]. Nothing on its disk
+    /// shows that.
     pub fn set_region_back(&mut self, slot: Slot) {
         let group = self.region;
         self.undo_writes(slot, |disk, earlier| disk.set_region_back(group, earlier));
@@ -41,8 +41,8 @@ impl World {
         undo(&mut node.disk, &earlier);
     }
 
-    /// Another program fills the disk of a running node, or frees it. Meanwhile the logs still have
-    /// room, but new files do not.
+    /// Another process fills the disk of a running node, or frees it. Meanwhile the logs still have
+    /// disk space, but new files do not.
     ///
     /// # Errors
     /// A violation that a checker found.

@@ -1,4 +1,4 @@
-//! What the nodes say about the comparison of their copies, and the operator who asks for one.
+//! What the nodes say about the comparison of their replicas, and the operator who asks for one.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +11,8 @@ use crate::network::Slot;
 use crate::world::World;
 
 impl World {
-    /// From now on, nodes may report a difference in the region. They may blame only the copies of
-    /// these voters.
+    /// From now on, nodes may report a difference in the region. They may blame only the replicas
+    /// of these voters.
     pub fn expect_difference(&mut self, wrong: &[Slot]) {
         self.checkers.equal_copies = EqualCopiesChecker::with_difference(wrong);
     }
@@ -32,8 +32,8 @@ impl World {
         comparison(&self.nodes[slot.index()].process.as_ref()?.machine, group)
     }
 
-    /// Does what `hivemind region verify` does on a running voter. Without a majority, the copy of
-    /// `trusted` counts.
+    /// Does what `hivemind region verify` does on a running voter. Without a majority, the replica
+    /// of `trusted` counts.
     ///
     /// # Errors
     /// A violation that a checker found.
