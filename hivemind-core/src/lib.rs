@@ -16,12 +16,6 @@ pub mod runs;
 #[cfg(test)]
 mod tests;
 
-use hivemind_membership::admission::{self, own_membership};
-use hivemind_membership::context::{links, transmit};
-#[cfg(test)]
-use hivemind_membership::fixture;
-use hivemind_membership::protocol::control_outcome;
-use hivemind_membership::{sites, suspects};
 use hivemind_types::{bounded_map, caught_panic};
 #[doc(hidden)]
 pub use hivemind_types::{
@@ -40,6 +34,7 @@ pub use crate::released::paths::{
 /// version.
 #[doc(hidden)]
 pub mod internal {
+    pub use hivemind_membership::context::links::may_overtake;
     pub use hivemind_raft::{
         CONTROL_PLANE_NAME, EntryFault, EntryId, LogLoss, VoterChange, changes_voters,
         lose_entries_above,
@@ -58,7 +53,6 @@ pub mod internal {
     pub use crate::groups::replica::program::{GRANTED_STREAM, StateMark};
     pub use crate::groups::state::history::with_required_version;
     pub use crate::groups::state::json_digest::{dropped_values, json_hash};
-    pub use crate::links::may_overtake;
     pub use crate::machine::health::clock_monitor::common_time;
     pub use crate::machine::health::problems::exchange::last_problem_list;
     pub use crate::machine::health::problems::replica_panics::{

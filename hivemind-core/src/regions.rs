@@ -5,6 +5,7 @@
 //! [`RegionQuery`] all queries.
 
 use bytes::Bytes;
+use hivemind_membership::protocol::message::GroupOutcome;
 use hivemind_records::RegionState;
 pub(crate) use hivemind_records::SNAPSHOT_VERSION;
 use hivemind_records::store::{FileBacked, ReadError};
@@ -21,7 +22,6 @@ use hivemind_types::internal::Symptom;
 use crate::error::SnapshotError;
 use crate::groups::{Access, InstalledGroup, ReplicatedData};
 use crate::ids::GroupId;
-use crate::message::GroupOutcome;
 use crate::time::Timestamp;
 use crate::wire::region::{RegionInfo, RegionName};
 
@@ -282,8 +282,9 @@ impl ReplicatedData for Region {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::{apply, bootstrap};
+
     use crate::cluster_state::ClusterState;
-    use crate::fixture::{apply, bootstrap};
     use crate::groups::{AccessError, AccessRules};
     use crate::wire::access::{
         Credential, CredentialChange, CredentialId, Label, PresentedSecret, Right,

@@ -1,21 +1,20 @@
 //! Nothing that nodes store or send changes without a new format number. Private types have such a
 //! test in their own module.
 
+use hivemind_membership::control::ReplicatedState;
+use hivemind_membership::fixture::cluster_state;
+use hivemind_membership::protocol::control_outcome::ControlOutcome;
+use hivemind_membership::protocol::frame::{self, Header};
+use hivemind_membership::protocol::message::{ClusterSnapshot, GroupOutcome};
+use hivemind_membership::storage;
+use hivemind_types::testing::{Format, Sampler};
 use serde::{Deserialize, Serialize};
 
-use hivemind_types::testing::{Format, Sampler};
-
 use crate::cluster_state::ClusterState;
-use crate::control::ReplicatedState;
-use crate::control_outcome::ControlOutcome;
-use crate::fixture::cluster_state;
-use crate::frame::{self, Header};
 use crate::ids::NodeId;
 use crate::keys::Purpose;
-use crate::message::{ClusterSnapshot, GroupOutcome};
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
-use crate::storage;
 use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};

@@ -9,9 +9,8 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 const CORE: &str = "hivemind-core/src/";
 const MEMBERSHIP: &str = "hivemind-core/membership/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 10] = [
+const SUBSYSTEMS: [&str; 9] = [
     "admission",
-    "membership",
     "swim",
     "sites",
     "suspects",
@@ -21,6 +20,8 @@ const SUBSYSTEMS: [&str; 10] = [
     "configs",
     "role",
 ];
+/// Exports items of `hivemind-membership` under the paths that releases have promised.
+const RELEASED_PATHS: &str = "hivemind-core/src/released/paths.rs";
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of
 /// the simulator.
 const ROLE_LISTS: [&str; 3] = [
@@ -212,8 +213,10 @@ fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
                 || (SUBSYSTEMS.contains(&name.as_str()) && *name != own)
                 || (own == "raft" && name == "cluster_state")
         };
-        // A subsystem is foreign through any crate.
+        // A subsystem is foreign through any crate. `own_membership` only describes this node, so
+        // all may read it.
         let code = rust_source::production_code(file)
+            .replace("hivemind_membership::admission::own_membership", "")
             .replace("hivemind_membership::", "crate::")
             .replace("hivemind_types::", "crate::");
         let foreign = imported_modules(&code).into_iter().filter(is_foreign);
@@ -236,6 +239,46 @@ fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .filter(|file| !may_import_all(file))
         .flat_map(check)
         .collect()
+}
+
+/// The modules of [`RELEASED_PATHS`].
+fn released_paths() -> Vec<&'static str> {
+    let file = super::tracked_files::tracked_files()
+        .iter()
+        .find(|file| file.path == RELEASED_PATHS)
+        .expect("the core has its released paths");
+    file.text
+        .lines()
+        .filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(" {"))
+        .collect()
+}
+
+/// Finds code of the core that reaches `hivemind-membership` under another name: through a released
+/// path, or through a private alias.
+fn find_aliases_of_membership(files: &[File]) -> Vec<Finding> {
+    let released = released_paths();
+    let check = |file: &File| {
+        let inside = &file.path[CORE.len()..];
+        let code = rust_source::without_comments(file);
+        if inside == "lib.rs" || file.path == RELEASED_PATHS {
+            return file.lines(code, "only exports belong here", |line| {
+                line.contains("use hivemind_membership")
+                    && !line.trim_start().starts_with("pub use")
+            });
+        }
+        imported_paths(code, &module_path(inside))
+            .into_iter()
+            .filter_map(|path| path.into_iter().next())
+            .filter(|name| released.contains(&name.as_str()))
+            .map(|name| {
+                file.finding(
+                    None,
+                    format!("crate::{name} is a released path; import from hivemind_membership"),
+                )
+            })
+            .collect()
+    };
+    rust_files_in(files, CORE).flat_map(check).collect()
 }
 
 /// The crates in the directory of the node, except the two that roles may use.
@@ -463,6 +506,37 @@ fn subsystems_do_not_import_each_other() {
         ],
     );
     assert_no_findings(find_subsystem_imports);
+}
+
+#[test]
+fn the_core_imports_membership_by_its_real_names() {
+    let inside = "hivemind-core/src/machine/a.rs";
+    assert_rule_detects(
+        find_aliases_of_membership,
+        &[
+            (inside, "use crate::membership::Membership;\n"),
+            (inside, "use crate::{ids, storage::Write};\n"),
+            ("hivemind-core/src/tests.rs", "use super::frame::Header;\n"),
+            (
+                "hivemind-core/src/lib.rs",
+                "use hivemind_membership::sites;\n",
+            ),
+            (
+                RELEASED_PATHS,
+                "pub(crate) use hivemind_membership::events::EventPace;\n",
+            ),
+        ],
+        &[
+            (inside, "use hivemind_membership::swim::Membership;\n"),
+            (inside, "use super::message::Request;\n"),
+            (inside, "/// See [`crate::storage::Lane`].\n"),
+            (
+                RELEASED_PATHS,
+                "pub use hivemind_membership::events::EventLog;\n",
+            ),
+        ],
+    );
+    assert_no_findings(find_aliases_of_membership);
 }
 
 #[test]

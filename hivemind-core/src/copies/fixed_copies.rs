@@ -5,13 +5,13 @@
 //! machine. A node without the program finds the name when a region or another host has one with
 //! the same hash.
 
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::has_sole_voter;
 
 use super::set_aside::{DEFAULT_SIZE, RegionLabel, SNAPSHOT_PANICS};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
-use crate::storage::RecoveredRaftLog;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::V0_1_3;
 use crate::wire::region::{RegionInfo, RegionName};

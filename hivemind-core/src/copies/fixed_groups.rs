@@ -14,11 +14,12 @@
 //! a restart and a short partition. The new log does not change while the old one exists, so a node
 //! can repeat the first step after a crash.
 
+use hivemind_membership::storage::{RaftWrite, Write, replace_log};
+
 use super::set_aside::RegionLabel;
 use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
-use crate::storage::{RaftWrite, Write, replace_log};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
 use crate::wire::region::{MAX_REGION_VOTERS, RegionInfo, RegionName};

@@ -19,13 +19,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
 
 use super::fixed_copies::region_of_fixed_group;
 use super::set_aside::{CopyLabel, CopyLocation, RegionLabel};
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::groups::{OpaqueCopy, SavedCopy};
 use crate::ids::{GroupId, NodeId};
 use crate::node_message::{HandoverMessage, NodeMessage};

@@ -1,14 +1,14 @@
 //! What the copies of regions may use of the node that has them.
 
+use hivemind_membership::admission::own_membership::OwnMembership;
+use hivemind_membership::context::Context;
+use hivemind_membership::storage::Identity;
 use imbl::OrdSet;
 
-use crate::context::Context;
 use crate::groups::Groups;
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
-use crate::own_membership::OwnMembership;
 use crate::settings::Settings;
-use crate::storage::Identity;
 use crate::time::Time;
 
 /// What a call may read of this node.

@@ -11,12 +11,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_membership::storage::{RecoveredRaftLog, replace_log};
 use hivemind_raft::LogLoss;
 
 use super::{HostAccess, LogReplacement, NewLog, Output, RegionCopies};
 use crate::groups::RegionPart;
 use crate::ids::GroupId;
-use crate::storage::{RecoveredRaftLog, replace_log};
 
 #[derive(Debug, Default)]
 pub(super) struct LogFailures {

@@ -58,9 +58,10 @@ use self::replicas::RegionReplicas;
 pub(crate) use self::retention::{ControlCopy, asked_group};
 use self::set_aside::{CopyLabel, SetAsideCopies};
 pub(crate) use self::set_aside::{RestoredCopies, copy_of_backup};
+use hivemind_membership::storage::{RecoveredRaftLog, Write};
+
 use crate::groups::Groups;
 use crate::ids::GroupId;
-use crate::storage::{RecoveredRaftLog, Write};
 
 /// What the node must do for its copies. Carry it out directly after each call: the node's next
 /// write may drop the log that an output saves.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_membership::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use hivemind_records::repair::Verifier;
 use hivemind_records::store::{File, FileId, Files};
 use protobuf::Message as _;
@@ -22,7 +23,6 @@ use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
 use crate::regions::Region;
 use crate::settings::Settings;
-use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::time::Time;
 
 const REMOVAL_INTERVAL: Duration = Duration::from_secs(1);

@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use hivemind_membership::admission::own_membership::Phase;
+use hivemind_membership::storage::{RecoveredRaftLog, Write, replace_log};
 use hivemind_raft::{SnapshotEncoder, end_of_log};
 
 use super::choice::{CopyInfo, HostCopies, RegionRecoveryError, check_content, choose, newest};
@@ -15,9 +17,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::{OpaqueCopy, RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
-use crate::own_membership::Phase;
 use crate::regions::{GLOBAL, Region};
-use crate::storage::{RecoveredRaftLog, Write, replace_log};
 use crate::time::Timestamp;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::{RegionInfo, RegionName};

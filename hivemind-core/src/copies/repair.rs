@@ -16,11 +16,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_membership::admission::own_membership::{NodeProfile, Phase, is_down};
+use hivemind_membership::context::Report;
+
 use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
-use crate::context::Report;
 use crate::ids::{Epoch, GroupId, NodeId};
-use crate::own_membership::{NodeProfile, Phase, is_down};
 use crate::time::Time;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionName;

@@ -16,6 +16,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use hivemind_membership::admission::own_membership::Phase;
+use hivemind_membership::storage::{RaftWrite, RecoveredRaftLog, Write};
 
 use super::choice::CopyInfo;
 use super::handover::{Fetch, awaits_copy};
@@ -25,9 +27,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::RegionPart;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
-use crate::own_membership::Phase;
 use crate::regions::Region;
-use crate::storage::{RaftWrite, RecoveredRaftLog, Write};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};

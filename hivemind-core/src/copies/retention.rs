@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::admission::own_membership::Phase;
+use hivemind_membership::storage::{RaftWrite, Write};
 use hivemind_raft::{SnapshotEncoder, end_of_log};
 
 use super::fixed_copies::region_of_fixed_group;
@@ -15,9 +17,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::{FrozenCopy, OpaqueCopy, probe, snapshot_time};
 use crate::ids::{GroupId, RequestId};
 use crate::injected_bug::InjectedBug;
-use crate::own_membership::Phase;
 use crate::regions::{GLOBAL, Region};
-use crate::storage::{RaftWrite, Write};
 use crate::time::Timestamp;
 use crate::wire::recovery::Recovery;
 use crate::wire::region::RegionName;

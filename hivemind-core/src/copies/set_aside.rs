@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use hivemind_raft::end_of_backup;
 use hivemind_records::store::{Files, ReadError};
 use serde::{Deserialize, Serialize};
@@ -23,7 +24,6 @@ use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, SnapshotError};
 use crate::ids::{Epoch, GroupId};
 use crate::keys::Keys;
 use crate::regions::{GLOBAL, Region};
-use crate::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog, Write};
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::region::{RegionInfo, RegionName};

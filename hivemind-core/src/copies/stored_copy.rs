@@ -1,13 +1,13 @@
 //! The copies of Raft groups in the data folder of a stopped node.
 
 use bytes::Bytes;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::{StateMachine, StoredLog, end_of_backup};
 
 use super::set_aside::decode_slot;
 use crate::groups::{OpaqueCopy, OpaqueLog, replay_of_copy, replay_of_log};
 use crate::ids::GroupId;
 use crate::raft::replay::{CopyEnd, Replay};
-use crate::storage::RecoveredRaftLog;
 use crate::wire::region::RegionName;
 
 /// A snapshot in a data folder, with the entries that continue it.

@@ -3,6 +3,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupMessage;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::message_validation::is_from_leader;
 use hivemind_raft::{GroupPanic, LogLoss, RecoverError, way_out};
 use hivemind_records::GLOBAL;
@@ -15,14 +18,11 @@ use super::replica::{Replica, ReplicaInput, ReplicaOutput};
 use super::requests::{GroupParts, Requests};
 use super::silent_hosts::SilentHosts;
 use super::{AccessRules, GroupsOutput, InstalledGroup};
-use crate::context::Context;
 use crate::error::UnknownData;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
-use crate::message::GroupMessage;
 use crate::problem::ProblemKind;
 use crate::settings::Settings;
-use crate::storage::RecoveredRaftLog;
 use crate::time::{Now, Time};
 use crate::view::View;
 use crate::wire::event::VotingStatus;
@@ -562,12 +562,13 @@ impl Group {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::{TestContext, id};
+    use hivemind_membership::protocol::message::Message;
+
     use super::*;
-    use crate::fixture::{TestContext, id};
     use crate::groups::channel::Query;
     use crate::groups::{Call, Groups};
     use crate::ids::RequestId;
-    use crate::message::Message;
     use crate::regions::Region;
 
     #[test]

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::{LogEnd, end_of_log};
 use hivemind_records::store::Files;
 use hivemind_types::error::SnapshotError;
@@ -10,9 +12,7 @@ use super::group::Group;
 use super::replica::Replica;
 use super::replica::slot::ReplicaSlot;
 use super::{FrozenCopy, ReplicatedData, snapshot_time};
-use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
-use crate::storage::RecoveredRaftLog;
 use crate::wire::region::RegionName;
 
 /// Creates a replica with the initial data, for any group.

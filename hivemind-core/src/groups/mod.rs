@@ -81,16 +81,18 @@ pub(crate) use self::state::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
 pub(crate) use self::state::replicated_state::{
     empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time,
 };
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::{GroupOutcome, GroupRequest};
+
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
 use crate::ids::{GroupId, NodeId, RequestId};
-use crate::message::{GroupOutcome, GroupRequest};
 use crate::node_message::PeerMessage;
 use crate::node_message::comparison::ComparisonMessage;
 pub use crate::node_message::copy_report::CopyProgress;
 pub use crate::raft::RepairCounts;
 pub use crate::raft::{LogEnd, SnapshotError};
-use crate::storage::Write;
+use hivemind_membership::storage::Write;
+
 use crate::wire::event::VotingStatus;
 use crate::wire::feature;
 

@@ -1,16 +1,16 @@
 //! Saves the cluster state and recent events in the cache, and restores them at the start.
 
 use bytes::Bytes;
-
-use crate::cluster_state::ClusterState;
-use crate::configs::Configs;
-use crate::context::{Context, Outbox, Report};
-use crate::events::EventLog;
-use crate::ids::{NodeId, Position};
-use crate::own_membership::can_postpone_recovery;
-use crate::storage::{
+use hivemind_membership::admission::own_membership::can_postpone_recovery;
+use hivemind_membership::configs::Configs;
+use hivemind_membership::context::{Context, Outbox, Report};
+use hivemind_membership::events::EventLog;
+use hivemind_membership::storage::{
     CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key,
 };
+
+use crate::cluster_state::ClusterState;
+use crate::ids::{NodeId, Position};
 use crate::wire::codec;
 use crate::wire::event::{Checkpoint, LogEvent};
 use crate::wire::host_config::HeldConfig;

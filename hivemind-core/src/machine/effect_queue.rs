@@ -10,13 +10,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use hivemind_membership::context::Outbox;
+use hivemind_membership::protocol::message::ClusterSnapshot;
+use hivemind_membership::storage::{Lane, RecoveredRaftLog, Write};
+
 use super::RecoveryError;
 use super::interface::effect::{Effect, Reply};
-use crate::context::Outbox;
 use crate::copies::LogReplacement;
 use crate::ids::{GroupId, NodeId, RequestId, Seq, WriteId};
-use crate::message::ClusterSnapshot;
-use crate::storage::{Lane, RecoveredRaftLog, Write};
 
 /// What the machine does once the writes are durable.
 #[derive(Debug)]

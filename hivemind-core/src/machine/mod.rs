@@ -18,7 +18,7 @@
 /// The [`Context`] of a [`Machine`]. A macro, because a method would borrow the whole machine.
 macro_rules! context {
     ($machine:expr) => {
-        $crate::context::Context {
+        hivemind_membership::context::Context {
             now: match $machine
                 .settings
                 .has_bug($crate::injected_bug::InjectedBug::ClockJumpEndsLifetimes)
@@ -37,10 +37,10 @@ macro_rules! context {
     };
 }
 
-/// The [`OwnMembership`](crate::own_membership::OwnMembership) of a [`Machine`].
+/// The [`OwnMembership`](hivemind_membership::admission::own_membership::OwnMembership) of a [`Machine`].
 macro_rules! own_membership {
     ($machine:expr) => {
-        $crate::own_membership::OwnMembership {
+        hivemind_membership::admission::own_membership::OwnMembership {
             profile: &$machine.profile,
             phase: $machine.phase,
             is_degraded: $machine.condition_monitor.condition().degraded,
@@ -83,6 +83,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::admission::own_membership::NodeProfile;
+use hivemind_membership::admission::{Admission, RefusedJoins, RefusedShips};
+use hivemind_membership::configs::{ClusterContext, Configs};
+use hivemind_membership::context::timers::{Timer, Timers};
+use hivemind_membership::context::{DropReason, Outbox};
+use hivemind_membership::control::{ControlPlane, FeatureRollout};
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::message::GroupOutcome;
+use hivemind_membership::sites::Sites;
+use hivemind_membership::storage::Identity;
+use hivemind_membership::suspects::Suspects;
+use hivemind_membership::swim::Membership;
+
+pub use hivemind_membership::admission::own_membership::Phase;
 
 pub use self::interface::effect::{
     Destination, Effect, HaltReason, PublishError, RecoveryError, Reply,
@@ -101,7 +115,6 @@ pub use crate::copies::{
     region_outlooks,
 };
 pub use crate::groups::{Task, Workers};
-pub use crate::own_membership::Phase;
 pub use crate::released::input::Input;
 
 use self::effect_queue::EffectQueue;
@@ -122,31 +135,19 @@ use self::requests::voter_survey::Surveys;
 use self::routing::comparisons::LogScrubs;
 use self::routing::outputs::gossip_peers;
 use self::view_builder::ViewBuilder;
-use crate::admission::{Admission, RefusedJoins, RefusedShips};
 use crate::cluster_state::ClusterState;
-use crate::configs::{ClusterContext, Configs};
-use crate::context::{DropReason, Outbox};
-use crate::control::{ControlPlane, FeatureRollout};
 use crate::copies::RegionCopies;
-use crate::events::EventLog;
 use crate::groups::{Call, GroupStatus, Groups, ReplicatedData, WorkerContext};
 use crate::ids::{BootNonce, GroupId, NodeId, Position, PublicKey, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
-use crate::membership::Membership;
-use crate::message::GroupOutcome;
 use crate::node_message::NodeFrame;
 use crate::node_message::backup::BackupMessage;
-use crate::own_membership::NodeProfile;
 use crate::rng::Rng;
 use crate::role::{AnyDesiredState, InstalledRoles, RoleSpec, RoleStatus};
 use crate::runs::Runs;
 use crate::settings::Settings;
-use crate::sites::Sites;
-use crate::storage::Identity;
-use crate::suspects::Suspects;
 use crate::time::{Now, Time};
-use crate::timers::{Timer, Timers};
 use crate::view::View;
 use crate::wire::event::VotingStatus;
 

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::configs::{ClusterContext, Configs};
 use hivemind_types::internal::{PortProbes, set_revived};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use super::returning_hosts::ReturningHosts;
-use crate::configs::{ClusterContext, Configs};
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::settings::Settings;

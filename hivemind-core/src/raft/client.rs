@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::context::timers::Timer;
+
 use super::request_numbers::next_number;
-use crate::context::Context;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::time::Time;
-use crate::timers::Timer;
 use crate::wire::command::Proposal;
 
 /// A voter that has not answered for this long may have failed. Another voter is asked.
@@ -538,8 +539,9 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::{TestContext, id};
+
     use super::*;
-    use crate::fixture::{TestContext, id};
 
     type Client = GroupClient<(), usize>;
 

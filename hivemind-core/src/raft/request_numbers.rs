@@ -7,7 +7,8 @@
 //! So a number is the uptime in nanoseconds. That clock may be reverted too, but a new request
 //! would have to come at the very nanosecond of one whose outcome the voters still remember.
 
-use crate::context::Context;
+use hivemind_membership::context::Context;
+
 use crate::injected_bug::InjectedBug;
 use crate::time::Time;
 

@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupRequest;
 
-use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::machine::{
     HostCopies, Machine, MachineInput, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult,
 };
-use crate::message::GroupRequest;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
 use crate::time::Now;

@@ -1,11 +1,11 @@
 //! The modules under which releases have exported the items of `hivemind-membership`.
 //!
-//! Each `pub use` here is a promise to programs. That crate has further public items, which only
-//! this crate may use, so the lists are explicit.
+//! Each `pub use` here is a promise to applications. That crate has further public items, which
+//! only this crate may use, so the lists are explicit. Code in this crate imports all of them from
+//! `hivemind_membership`, not from here.
 
 /// Distributes the configs of hosts to their subscribers.
 pub mod configs {
-    pub(crate) use hivemind_membership::configs::HASH_TREE_BUCKETS;
     pub use hivemind_membership::configs::{ClusterContext, Configs, Output, PublishOutcome};
 }
 
@@ -18,16 +18,12 @@ pub mod context {
 
 /// The Raft group that manages the membership.
 pub mod control {
-    pub(crate) use hivemind_membership::control::{
-        ABSENT_AFTER_MS, FeatureRollout, Output, ReplicatedState, SNAPSHOT_VERSION, needs_operator,
-    };
     pub use hivemind_membership::control::{
         ControlOutput, ControlPlane, PrebuiltState, VoterProblem,
     };
 
     /// Converts the data of version 96024b3.
     pub mod legacy {
-        pub(crate) use hivemind_membership::control::legacy::Founders;
         pub use hivemind_membership::control::legacy::{
             ConversionError, cached_addresses, convert_log,
         };
@@ -36,13 +32,11 @@ pub mod control {
 
 /// The event log of a node.
 pub mod events {
-    pub(crate) use hivemind_membership::events::EventPace;
     pub use hivemind_membership::events::{EventLog, EventLogOutput, GossipPeers};
 }
 
 /// The header and the limits of frames.
 pub mod frame {
-    pub(crate) use hivemind_membership::protocol::frame::BULK_BYTES;
     pub use hivemind_membership::protocol::frame::{
         Channel, DATAGRAM_LIMIT, Frame, Header, LeaderHeartbeat, STREAM_LIMIT, VERSION,
     };
@@ -65,10 +59,6 @@ pub mod message {
 
 /// What a machine writes to disk, and reads back at its start.
 pub mod storage {
-    pub(crate) use hivemind_membership::storage::{
-        CHECKPOINT_KEY, CLUSTER_STATE_KEY, EMPTY_REGISTRY_KEY, MAX_CACHE_ENTRY, STEADY_CLOCK_KEY,
-        config_key, event_key, operator_change_key, replace_log,
-    };
     pub use hivemind_membership::storage::{
         DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Identity, Job, Lane,
         NewFile, RaftEntry, RaftSnapshot, RaftWrite, ReadError, RecoveredRaftLog, RecoveredState,

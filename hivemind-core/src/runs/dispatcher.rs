@@ -9,6 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::context::links::LARGE_BODY;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::RunsMessage;
 use hivemind_records::internal::{Operation, Rollouts, TurnChange};
 use hivemind_types::internal::is_reboot;
 
@@ -18,16 +23,11 @@ use super::executor::STOP_WAITING;
 use super::relay::{report_digest, step_digest};
 use super::rollout_turns::{Candidates, RolloutTurns};
 use super::voter_view::VoterView;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::ids::{Index, NodeId, NodeName};
 use crate::injected_bug::InjectedBug;
-use crate::links::LARGE_BODY;
-use crate::message::RunsMessage;
 use crate::node_message::NodeMessage;
 use crate::regions::{Run, RunCommand};
 use crate::time::Time;
-use crate::timers::Timer;
 use crate::wire::codec;
 use crate::wire::run::{End, MethodName, Progress, RunId, RunReport, TargetResult, TargetState};
 use crate::wire::run_order::{SignedReport, SignedStep, Step};

@@ -123,8 +123,9 @@ fn symptom(service: &str, turn: MissedTurn, hosts: &[&str]) -> Symptom {
 mod tests {
     use std::sync::Arc;
 
+    use hivemind_membership::fixture::FakeKeys;
+
     use super::*;
-    use crate::fixture::FakeKeys;
     use crate::groups::ReplicatedData as _;
     use crate::ids::{ClusterId, Digest256};
     use crate::regions::{Region, RegionCommand, RunCommand};

@@ -7,15 +7,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::RunsMessage;
+
 use crate::bounded_map::BoundedMap;
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::ids::{Digest256, NodeId};
 use crate::keys::Purpose;
-use crate::message::RunsMessage;
 use crate::node_message::NodeMessage;
-use crate::timers::Timer;
 use crate::wire::codec;
 use crate::wire::run::{Progress, RunId, RunReport, SignedRun};
 use crate::wire::run_order::{Order, SignedReport, SignedStep, Step};

@@ -11,20 +11,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::context::links::LARGE_BODY;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::RunsMessage;
 use serde::{Deserialize, Serialize};
 
 use super::voter_view::VoterView;
 use crate::bounded_map::BoundedMap;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::groups::Access;
 use crate::ids::{NodeId, NodeName, RequestId};
-use crate::links::LARGE_BODY;
-use crate::message::RunsMessage;
 use crate::node_message::NodeMessage;
 use crate::regions::RUNS_STREAM;
 use crate::time::Time;
-use crate::timers::Timer;
 use crate::wire::access::{EnrolledKey, PresentedSecret, Right};
 use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, HostSelector, SITE_LABEL};

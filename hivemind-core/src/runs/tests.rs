@@ -3,12 +3,12 @@
 
 use std::sync::Arc;
 
+use hivemind_membership::fixture::FakeKeys;
 use hivemind_records::internal::{Rollouts, TurnOutlook};
 use hivemind_types::internal::is_after_reboot;
 
 use super::journal::MAX_ENTRIES;
 use super::*;
-use crate::fixture::FakeKeys;
 use crate::groups::{Access, ReplicatedData as _};
 use crate::ids::{ClusterId, NodeName};
 use crate::keys::Keys as _;

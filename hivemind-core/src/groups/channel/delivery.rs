@@ -14,7 +14,8 @@
 
 use std::time::Duration;
 
-use crate::context::Context;
+use hivemind_membership::context::Context;
+
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
 use crate::node_message::channel::{Lane, Status};

@@ -8,14 +8,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_records::ReadStart;
 use hivemind_records::internal::{Page, Query, Refusal, Reply, wire};
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::message::ChannelMessage as _;
-use crate::context::Context;
 use crate::ids::{GroupId, ProposalId};
-use crate::message::GroupRequest;
 use crate::node_message::channel::{Lane, Response, Status};
 use crate::raft::client::NextCheck;
 use crate::time::Time;

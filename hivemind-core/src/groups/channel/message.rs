@@ -1,13 +1,13 @@
 //! Addresses the messages of the channel, and checks those that arrive.
 
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::{GroupMessage, GroupOutcome, GroupRequest};
 use hivemind_raft::{channel_for_size, map_message};
 use hivemind_records::internal::wire;
 use serde::Serialize;
 
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::ids::{GroupId, NodeId, ProposalId};
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::{Batch, BatchOutcome, Form};
 use crate::node_message::channel::{BatchInquiry, Lane, Query, Request, Response};
 use crate::node_message::{EncodedPeerMessage, Interest, NodeMessage};

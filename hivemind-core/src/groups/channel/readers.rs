@@ -18,12 +18,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::BULK_BYTES;
+use hivemind_membership::protocol::message::GroupRequest;
 
 use super::message::{ChannelMessage as _, take_frame};
-use crate::context::Context;
-use crate::frame::BULK_BYTES;
 use crate::ids::{GroupId, ProposalId};
-use crate::message::GroupRequest;
 use crate::node_message::channel::{Lane, Query, Response, Status};
 use crate::time::Time;
 use crate::wire::codec;

@@ -10,6 +10,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupMessage;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::batching::Batching;
@@ -19,10 +22,7 @@ use super::message::{
 };
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
-use crate::message::GroupMessage;
 use crate::node_message::NodeMessage;
 use crate::node_message::channel::{Lane, Query, Request, Status};
 use crate::raft::client::NextCheck;

@@ -1,10 +1,10 @@
 use bytes::Bytes;
+use hivemind_membership::fixture::TestContext;
+use hivemind_membership::protocol::message::{GroupMessage, GroupOutcome, GroupRequest};
 use hivemind_types::testing::Format;
 
 use super::*;
-use crate::fixture::TestContext;
 use crate::ids::Index;
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::SenderId;
 use crate::wire::codec;
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_records::GLOBAL;
 use imbl::OrdMap;
 
-use crate::context::Context;
 use crate::ids::{GroupId, NodeId};
 use crate::time::Time;
 use crate::wire::event::VotingStatus;

@@ -12,14 +12,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::held_watches::{WATCH_TIME, next_wait};
 use super::message::{ChannelMessage as _, MAX_STATUS_QUERIES, own_id};
 use super::voter_choice::Voters;
-use crate::context::Context;
 use crate::ids::{NodeId, RequestId};
-use crate::message::GroupRequest;
 use crate::node_message::channel::{Lane, Request, Status};
 use crate::raft::client::{NextCheck, response_time};
 use crate::raft::request_numbers::next_number;

@@ -13,15 +13,16 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::{GroupMessage, GroupOutcome, GroupRequest};
+
 use super::batching::Batching;
 use super::delivery::{Delivery, Finding, SLOW_ROUND_TRIP, Step};
 use super::message::{ChannelMessage as _, own_id, wrap};
 use super::voter_choice::Voters;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::keys::{self, Purpose};
-use crate::message::{GroupMessage, GroupOutcome, GroupRequest};
 use crate::node_message::batch::{
     Batch, BatchOutcome, Form, Head, MAX_COMMAND_BYTES, MAX_COMMANDS, MAX_OPEN_BATCHES, Outcomes,
     SenderId,

@@ -3,10 +3,10 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, LogEnd, SnapshotEncoder};
 use serde::{Deserialize, Serialize};
 
-use crate::context::Context;
 use crate::groups::group::Group;
 use crate::groups::{FrozenCopy, ReplicatedData};
 use crate::ids::{GroupId, Index};

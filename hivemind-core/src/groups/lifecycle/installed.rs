@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_membership::context::Context;
+use hivemind_membership::storage::RecoveredRaftLog;
+
 use super::environment::Environment;
-use crate::context::Context;
 use crate::groups::group::Group;
 use crate::ids::{GroupId, NodeId};
-use crate::storage::RecoveredRaftLog;
 
 pub(crate) struct InstalledLifecycle<'a> {
     pub(in crate::groups) groups: &'a mut BTreeMap<GroupId, Group>,

@@ -10,14 +10,14 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::storage::RecoveredRaftLog;
 
 use super::environment::Environment;
-use crate::context::Context;
 use crate::groups::group::Group;
 use crate::groups::{GroupsOutput, InstalledGroup};
 use crate::ids::{GroupId, NodeId};
 use crate::settings::Settings;
-use crate::storage::RecoveredRaftLog;
 use crate::time::Now;
 use crate::view::View;
 use crate::wire::event::VotingStatus;

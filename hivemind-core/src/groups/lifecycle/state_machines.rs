@@ -6,14 +6,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_membership::context::Context;
+use hivemind_membership::storage::RecoveredRaftLog;
+
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
 use crate::groups::group::Group;
 use crate::groups::installed_group::ReplicaFactory;
 use crate::groups::state::opaque_copy::OpaqueState;
 use crate::groups::{Groups, InstalledGroup};
 use crate::ids::GroupId;
-use crate::storage::RecoveredRaftLog;
 use crate::wire::feature;
 use crate::wire::region::{MAX_STATE_MACHINES, RegionName};
 

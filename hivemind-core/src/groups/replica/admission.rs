@@ -4,9 +4,10 @@
 use std::cell::LazyCell;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupOutcome;
 use hivemind_raft::{NotApplied, RaftGroup, StateMachine as _};
 
-use crate::context::Context;
 use crate::groups::channel::{
     Batch, BatchInquiry, BatchOutcome, ChannelMessage as _, Form, Item, ItemWriter,
     MAX_REQUEST_TIME, Outcomes, Request, Response, Seen, Status,
@@ -15,7 +16,6 @@ use crate::groups::state::history::split_required_version;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::groups::{Access, AccessRules, ReplicatedData};
 use crate::ids::{GroupId, Index, NodeId, ProposalId};
-use crate::message::GroupOutcome;
 use crate::wire::command::Proposal;
 
 /// The leader is busy if the batches that wait for its log have this many bytes.

@@ -10,11 +10,11 @@
 //! The note and the confirmation are both commands in the log, so all voters remove the same
 //! records, whatever their own clocks say.
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::StreamName;
 use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};
 
-use crate::context::Context;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::groups::{AccessRules, ReplicatedData};
 use crate::ids::ProposalId;

@@ -13,10 +13,10 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, LocalStorage as _, RaftGroup, StateMachine};
 use hivemind_records::store::{DISK_RESERVE, Files};
 
-use crate::context::Context;
 use crate::groups::AccessRules;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
@@ -318,8 +318,9 @@ impl DiskSpace {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::id;
+
     use super::*;
-    use crate::fixture::id;
 
     #[test]
     fn a_voter_with_any_space_limits_a_group_no_more_than_one_that_is_off() {

@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
 use hivemind_raft::{READER_ENTRIES, RaftGroup};
 
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::groups::ReplicatedData;
 use crate::groups::channel::{Batch, Item};
 use crate::groups::state::replicated_state::ReplicatedState;

@@ -8,12 +8,12 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::GLOBAL;
 
 use super::ReplicaStatus;
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::ids::{GroupId, NodeId};

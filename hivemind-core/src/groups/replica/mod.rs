@@ -20,6 +20,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::{GroupMessage, GroupRequest};
+use hivemind_membership::storage::{RecoveredRaftLog, Write};
 use hivemind_raft::{
     Configuration, GroupPanic, Job, LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder,
 };
@@ -36,15 +39,12 @@ use self::clock_guard::JumpStatus;
 use super::channel::{Batch, BatchMessage, BatchOutcome, Lane, Status};
 use super::state::frozen_copy::FrozenCopy;
 use super::{AccessRules, CopyProgress};
-use crate::context::Context;
 use crate::error::UnknownData;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::keys::Keys;
-use crate::message::{GroupMessage, GroupRequest};
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{EncodedPeerMessage, Interest};
 use crate::settings::Settings;
-use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Time, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;

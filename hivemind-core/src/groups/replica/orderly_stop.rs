@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{Flush, RaftGroup, StateMachine as _};
 
 use super::ReplicaInput;
 use super::leader_moves;
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::injected_bug::InjectedBug;

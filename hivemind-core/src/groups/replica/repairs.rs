@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::access::AccessRules;
 use hivemind_records::internal::{allow_bound_files, assume_intact_files};
 use hivemind_records::repair::{Answer, Question, Repair, Situation};
 use imbl::OrdMap;
 
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::record_storage::RegionGroup as _;
 use crate::groups::state::replicated_state::ReplicatedState;

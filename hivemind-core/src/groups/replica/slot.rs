@@ -10,6 +10,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupRequest;
+use hivemind_membership::storage::{RecoveredRaftLog, Write};
 use hivemind_raft::{
     DifferingState, GroupOutput, GroupPanic, LogEnd, RaftGroup, RecoverError, SnapshotEncoder,
     StateMachine, bootstrap_log, end_of_backup,
@@ -32,7 +35,6 @@ use super::repairs::{self, Repairs};
 use super::versions::Versions;
 use super::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
 use super::{leader_moves, voter_changes};
-use crate::context::Context;
 use crate::groups::health::STATE_MACHINE_PROBE;
 use crate::groups::state::frozen_copy::{Frozen, FrozenCopy};
 use crate::groups::state::record_storage::RegionGroup as _;
@@ -41,10 +43,8 @@ use crate::groups::{AccessRules, CopyProgress, ReplicatedData};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
-use crate::message::GroupRequest;
 use crate::node_message::PeerMessage;
 use crate::node_message::comparison::ComparisonMessage;
-use crate::storage::{RecoveredRaftLog, Write};
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;

@@ -16,9 +16,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine as _};
 
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::history::{FIRST_VERSION, History, HistoryEntry};
 use crate::groups::state::replicated_state::ReplicatedState;

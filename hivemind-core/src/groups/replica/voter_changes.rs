@@ -15,10 +15,10 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, RaftGroup, StateMachine, VotingChange, has_majority};
 use imbl::OrdMap;
 
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::ids::NodeId;

@@ -21,18 +21,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use hivemind_membership::context::timers::Timers;
+use hivemind_membership::context::{Context, Outbox};
+use hivemind_membership::storage::RaftSnapshot;
 use hivemind_raft::{GroupPanic, Job};
 
 use super::{Replica, ReplicaInput, ReplicaOutput, ReplicaStatus};
-use crate::context::{Context, Outbox};
 use crate::groups::AccessRules;
 use crate::ids::{BootNonce, GroupId, NodeId};
 use crate::keys::Keys;
 use crate::rng::Rng;
 use crate::settings::Settings;
-use crate::storage::RaftSnapshot;
 use crate::time::Now;
-use crate::timers::Timers;
 
 /// The maximum size of the requests and messages that wait for a replica. Their senders repeat the
 /// ones that are dropped.

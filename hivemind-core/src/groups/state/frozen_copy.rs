@@ -1,6 +1,8 @@
 //! The data of a replica that does not run any more.
 
 use bytes::Bytes;
+use hivemind_membership::protocol::frame::STREAM_LIMIT;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::{
     LogEnd, RaftGroup, RecoverError, SnapshotEncoder, StateMachine, StoredLog, bootstrap_log,
 };
@@ -11,13 +13,11 @@ use hivemind_types::error::SnapshotError;
 use super::record_storage::RegionLog;
 use super::replicated_state::{ReplicatedState, files_of_snapshot};
 use crate::caught_panic::catch_panic;
-use crate::frame::STREAM_LIMIT;
 use crate::groups::ReplicatedData;
 use crate::groups::channel::Batch;
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
 use crate::raft::replay::Replay;
-use crate::storage::RecoveredRaftLog;
 use crate::wire::codec;
 use crate::wire::command::Proposal;
 

@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::{
     LogEnd, RecoverError, ReplayError, SnapshotEncoder, StateMachine, StoredLog, log_of_commands,
 };
@@ -20,7 +21,6 @@ use crate::groups::{Access, ReplicatedData};
 use crate::ids::NodeId;
 use crate::keys::Keys;
 use crate::raft::replay::{CopyEnd, Replay, Replayed};
-use crate::storage::RecoveredRaftLog;
 use crate::time::Timestamp;
 
 /// The snapshot of a program. A node can store it and pass it on, but never runs a replica with it.

@@ -4,6 +4,9 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupOutcome;
 use hivemind_raft::{
     Configuration, NotApplied, RaftGroup, SnapshotEncoder, StateMachine, VotingChange,
 };
@@ -16,8 +19,6 @@ use serde::{Deserialize, Serialize};
 
 use super::history::{self, History, HistoryEntry, split_required_version};
 use crate::bounded_map::BoundedMap;
-use crate::context::Context;
-use crate::frame::Channel;
 use crate::groups::channel::{
     self, Batch, BatchMessage, BatchOutcome, DuplicateFilter, Form, Head, Item, ItemWriter,
     LARGE_BYTES, MAX_COMMAND_BYTES, Outcomes, Seen,
@@ -25,7 +26,6 @@ use crate::groups::channel::{
 use crate::groups::{CommandContext, ReplicatedData};
 use crate::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
 use crate::keys::Keys;
-use crate::message::GroupOutcome;
 use crate::node_message::{NodeMessage, PeerMessage};
 use crate::time::Timestamp;
 use crate::wire::codec;
@@ -698,11 +698,12 @@ impl<D: ReplicatedData> SnapshotEncoder for StateEncoder<D> {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::{FakeKeys, TestContext};
+    use hivemind_raft::{GroupOutput, bootstrap_log};
+
     use super::*;
-    use crate::fixture::{FakeKeys, TestContext};
     use crate::groups::Access;
     use crate::ids::PublicKey;
-    use hivemind_raft::{GroupOutput, bootstrap_log};
 
     #[test]
     fn the_encoding_of_group_snapshots_is_as_released() {

@@ -7,9 +7,10 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::configs::HASH_TREE_BUCKETS;
+use hivemind_membership::configs::HASH_TREE_BUCKETS;
+use hivemind_membership::protocol::message::{ConfigsMessage, EventsMessage};
+
 use crate::ids::PublicKey;
-use crate::message::{ConfigsMessage, EventsMessage};
 use crate::node_message::{ControlGroupMessage, NodeFrame, NodeMessage};
 use crate::time::Time;
 
@@ -87,8 +88,9 @@ impl EarlyFrames {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::protocol::frame::{Header, LeaderHeartbeat};
+
     use super::*;
-    use crate::frame::{Header, LeaderHeartbeat};
     use crate::ids::{BootNonce, Epoch, Index, NodeId};
 
     fn frame_of(key: u8) -> EarlyFrame {

@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::context::DropReason;
+use hivemind_membership::context::DropReason;
+use hivemind_membership::protocol::message::{AdmissionMessage, MembershipMessage};
+
 use crate::ids::{NodeId, PublicKey};
-use crate::message::{AdmissionMessage, MembershipMessage};
 use crate::node_message::NodeMessage;
 
 /// The maximum number of remembered peers. The oldest is forgotten first.

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_membership::admission;
+use hivemind_membership::context::{Context, DropReason, Report};
+use hivemind_membership::protocol::frame::Header;
+use hivemind_membership::swim::Membership;
+
 use super::member_processes::{MemberProcesses, ProcessCheck};
 use super::out_of_scope_peers::OutOfScopePeers;
-use crate::admission;
 use crate::cluster_state::ClusterState;
-use crate::context::{Context, DropReason, Report};
-use crate::frame::Header;
 use crate::ids::{NodeId, PublicKey};
 use crate::machine::interface::effect::Destination;
-use crate::membership::Membership;
 use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::member_info::JoinRequest;

@@ -3,16 +3,19 @@
 
 use std::net::SocketAddr;
 
+use hivemind_membership::context::{Context, DropReason, Recipient};
+use hivemind_membership::protocol::frame::{Channel, Header};
+use hivemind_membership::protocol::message::{
+    AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage,
+};
+use hivemind_membership::storage::Identity;
+
 use super::peer_table::Sender;
-use crate::context::{Context, DropReason, Recipient};
-use crate::frame::{Channel, Header};
 use crate::ids::{NodeId, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase};
-use crate::message::{AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage};
 use crate::node_message::{NodeFrame, NodeMessage};
-use crate::storage::Identity;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::member_info::{JoinRequest, SignedJoin};
 

@@ -1,16 +1,17 @@
 //! Adds the header to outgoing messages, and finds the key and the addresses of their recipients.
 
-use crate::context::Recipient;
-use crate::frame::{Channel, DATAGRAM_LIMIT, Header};
-use crate::ids::Epoch;
-use crate::links::LARGE_BODY;
-use crate::machine::{Destination, Effect, Machine, Phase};
-use crate::message::{
+use hivemind_membership::context::Recipient;
+use hivemind_membership::context::links::LARGE_BODY;
+use hivemind_membership::context::transmit::Transmit;
+use hivemind_membership::protocol::frame::{Channel, DATAGRAM_LIMIT, Header};
+use hivemind_membership::protocol::message::{
     AdmissionMessage, ConfigsMessage, EventsMessage, ProblemsMessage, RunsMessage,
 };
+
+use crate::ids::Epoch;
+use crate::machine::{Destination, Effect, Machine, Phase};
 use crate::node_message::symptoms::SymptomsMessage;
 use crate::node_message::{NodeFrame, NodeMessage};
-use crate::transmit::Transmit;
 
 impl Machine {
     pub(crate) fn send_messages(&mut self, messages: Vec<Transmit>) {

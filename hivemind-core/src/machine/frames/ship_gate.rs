@@ -1,11 +1,12 @@
 //! Stops the frames between a refused ship and the shore, on both sides. Also stops the search of a
 //! ship that has found the shore.
 
-use crate::context::Recipient;
-use crate::events::EventLog;
+use hivemind_membership::context::Recipient;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::message::AdmissionMessage;
+
 use crate::ids::PublicKey;
 use crate::machine::{Machine, Phase};
-use crate::message::AdmissionMessage;
 use crate::node_message::{NodeFrame, NodeMessage};
 
 impl Machine {

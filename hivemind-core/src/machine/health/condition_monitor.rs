@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
+use hivemind_membership::admission::own_membership::Phase;
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::protocol::frame::LeaderHeartbeat;
+
 use super::leader_heartbeat::{HeartbeatSource, LeaderHeartbeatTracker};
-use crate::control::ControlPlane;
-use crate::frame::LeaderHeartbeat;
 use crate::ids::Index;
-use crate::own_membership::Phase;
 use crate::settings::ControlSettings;
 use crate::time::Time;
 use crate::view::Condition;

@@ -17,11 +17,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_membership::context::{Context, Recipient};
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::frame::{Channel, Header};
 use hivemind_types::internal::Symptom;
 
-use crate::context::{Context, Recipient};
-use crate::events::EventLog;
-use crate::frame::{Channel, Header};
 use crate::ids::{Index, Position, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::{ForkMessage, NodeMessage};

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::frame::LeaderHeartbeat;
+use hivemind_membership::protocol::frame::LeaderHeartbeat;
+
 use crate::time::Time;
 
 /// After a value expired, lower values count again once they have increased this often.

@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::control::ControlPlane;
 use hivemind_raft::{CONTROL_PLANE_NAME, Configuration};
 use tracing::field::display;
 
 use crate::cluster_state::ClusterState;
-use crate::control::ControlPlane;
 use crate::groups::{Groups, Leadership};
 use crate::ids::{GroupId, NodeId, NodeName};
 use crate::time::Time;
@@ -239,8 +239,9 @@ impl LeadershipLog {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_membership::fixture::id;
+
     use super::*;
-    use crate::fixture::id;
 
     fn elect(group: &mut ObservedGroup, term: u64, leader: Option<NodeId>) {
         let configuration = &Configuration::of_voters([id(1), id(2), id(3)].into());

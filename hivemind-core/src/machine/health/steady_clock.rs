@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::context::{Context, Outbox};
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::storage::{STEADY_CLOCK_KEY, Write};
 use hivemind_records::internal::{KnownDate, MAX_CLOCK_STEP_MS};
 
 use super::clock_monitor::TOLERANCE_MS;
-use crate::context::{Context, Outbox};
-use crate::frame::Channel;
 use crate::ids::NodeId;
 use crate::node_message::{ClockMessage, NodeMessage};
-use crate::storage::{STEADY_CLOCK_KEY, Write};
 use crate::time::{Now, Time, Timestamp};
 use crate::wire::codec;
 

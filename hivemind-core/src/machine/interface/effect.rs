@@ -4,17 +4,17 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::context::Report;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupOutcome;
+use hivemind_membership::storage::Write;
 use hivemind_raft::RecoverError;
 
-use crate::context::Report;
 use crate::error::UnknownData;
-use crate::frame::Channel;
 use crate::ids::{NodeId, Position, PublicKey, RequestId, SectionKind, Seq, WriteId};
-use crate::message::GroupOutcome;
 use crate::problem::MemberProblem;
 use crate::role::AnyDesiredState;
 use crate::runs::OutputRequest;
-use crate::storage::Write;
 use crate::view::{View, ViewChanges};
 use crate::wire::command::Outcome;
 use crate::wire::event::{Event, LogEvent};

@@ -5,19 +5,19 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupRequest;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_types::internal::Symptom;
 
 use crate::copies::region_backup::RegionBackup;
-use crate::frame::Channel;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
 use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{HostCopies, RecoveryError, RegionRecoveryError, SurveyId, SurveyResult};
-use crate::message::GroupRequest;
 use crate::node_message::backup::BackupMessage;
 use crate::node_message::comparison::CopyChoice;
 use crate::problem::Finding;
 use crate::runs::OutputRequest;
-use crate::storage::RecoveredRaftLog;
 use crate::wire::access::PresentedSecret;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::FeatureName;

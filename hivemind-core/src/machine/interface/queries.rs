@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::storage::Identity;
 use imbl::OrdMap;
 
-use crate::control::ControlPlane;
-use crate::events::EventLog;
 use crate::ids::{NodeId, NodeName, PublicKey};
-use crate::storage::Identity;
 use crate::wire::access::{EnrolledKey, TokenInfo};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::LogEvent;

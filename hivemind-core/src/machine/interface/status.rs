@@ -1,7 +1,8 @@
 //! The status of a machine, for people and metrics.
 
+use hivemind_membership::admission::own_membership::Phase;
+
 use crate::ids::{NodeId, NodeName, Position, Seq};
-use crate::own_membership::Phase;
 use crate::problem::Problem;
 
 /// The status of a node, as it sees itself.

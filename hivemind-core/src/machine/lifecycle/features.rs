@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
+use hivemind_membership::control::{ControlPlane, needs_operator};
+use hivemind_membership::events::EventLog;
+
 use crate::cluster_state::ClusterState;
-use crate::control::{ControlPlane, needs_operator};
-use crate::events::EventLog;
 use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::machine::requests::control_plane::ProposalOrigin;
@@ -45,7 +46,7 @@ impl Machine {
         states
             .into_iter()
             .flatten()
-            .map(crate::storage::stored_format)
+            .map(hivemind_membership::storage::stored_format)
             .max()
             .unwrap_or(1)
     }

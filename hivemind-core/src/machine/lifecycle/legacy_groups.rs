@@ -3,7 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::control::legacy::Founders;
+use hivemind_membership::control::legacy::Founders;
+
 use crate::groups::RegionPart;
 use crate::ids::GroupId;
 use crate::machine::Machine;

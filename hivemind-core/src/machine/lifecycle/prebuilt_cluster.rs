@@ -6,16 +6,16 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use hivemind_membership::control;
+use hivemind_membership::storage::{
+    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key,
+};
 
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
-use crate::control;
 use crate::ids::{BootNonce, Epoch, GroupId, NodeId, Seq};
 use crate::keys::Keys;
 use crate::machine::ClusterBootstrap;
 use crate::regions::Region;
-use crate::storage::{
-    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key,
-};
 use crate::wire::codec;
 use crate::wire::event::Checkpoint;
 use crate::wire::host_config::{HeldConfig, SignedConfig};

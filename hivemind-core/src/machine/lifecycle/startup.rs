@@ -6,14 +6,20 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::admission::Admission;
+use hivemind_membership::admission::own_membership::{NodeProfile, declared_features};
+use hivemind_membership::configs::Configs;
+use hivemind_membership::context::timers::Timers;
+use hivemind_membership::context::{Outbox, Report};
+use hivemind_membership::control::{ControlPlane, FeatureRollout, Output as ControlPlaneOutput};
+use hivemind_membership::events::EventLog;
+use hivemind_membership::storage::{
+    EMPTY_REGISTRY_KEY, Identity, RecoveredRaftLog, RecoveredState, Write,
+};
+use hivemind_membership::swim::Membership;
 use thiserror::Error;
 
-use crate::admission::Admission;
-use crate::configs::Configs;
-use crate::context::{Outbox, Report};
-use crate::control::{ControlPlane, FeatureRollout, Output as ControlPlaneOutput};
 use crate::copies::RegionCopies;
-use crate::events::EventLog;
 use crate::groups::{Groups, GroupsOutput, InstalledGroup};
 use crate::ids::{BootNonce, ClusterId, Epoch, GroupId, Index, NodeId, NodeName, PublicKey, Seq};
 use crate::keys::Keys;
@@ -23,14 +29,10 @@ use crate::machine::health::steady_clock::SteadyClock;
 use crate::machine::recovery::operator_changes::OperatorChanges;
 use crate::machine::requests::publish_requests;
 use crate::machine::{Machine, Phase, cluster_state_cache};
-use crate::membership::Membership;
-use crate::own_membership::{NodeProfile, declared_features};
 use crate::rng::Rng;
 use crate::role::{InstalledRole, InstalledRoles};
 use crate::settings::Settings;
-use crate::storage::{EMPTY_REGISTRY_KEY, Identity, RecoveredRaftLog, RecoveredState, Write};
 use crate::time::Now;
-use crate::timers::Timers;
 use crate::view::ViewChanges;
 use crate::wire::feature::SITES;
 use crate::wire::grants::Grants;

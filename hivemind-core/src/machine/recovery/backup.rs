@@ -17,6 +17,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::control::{ControlPlane, ReplicatedState};
+use hivemind_membership::storage::{Identity, RecoveredRaftLog, Write, replace_log};
 use hivemind_raft::{SnapshotEncoder, StateMachine as _, bootstrap_log};
 use hivemind_records::RegionState;
 use hivemind_records::store::{File, FileId, Files, ReadError};
@@ -26,7 +28,6 @@ use thiserror::Error;
 use super::recovery_notice::notice_of_voter;
 use crate::caught_panic::catch_panic;
 use crate::cluster_state::ClusterState;
-use crate::control::{ControlPlane, ReplicatedState};
 use crate::copies::region_backup::{RegionBackup, SavedRegion};
 use crate::copies::{RestoredCopies, copy_of_backup};
 use crate::groups::{
@@ -36,7 +37,6 @@ use crate::groups::{
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
-use crate::storage::{Identity, RecoveredRaftLog, Write, replace_log};
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::codec;

@@ -8,11 +8,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use hivemind_membership::control::ReplicatedState;
 use hivemind_records::GLOBAL;
 use hivemind_types::internal::cluster_outline;
 
 use super::backup::Backup;
-use crate::control::ReplicatedState;
 use crate::groups::empty_snapshot;
 use crate::ids::GroupId;
 use crate::time::Timestamp;

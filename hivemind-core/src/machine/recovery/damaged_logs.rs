@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_membership::context::Report;
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::LogLoss;
 
-use crate::context::Report;
 use crate::ids::GroupId;
 use crate::machine::{Machine, Phase};
-use crate::storage::RecoveredRaftLog;
 use crate::wire::recovery::SignedRecovery;
 
 impl Machine {

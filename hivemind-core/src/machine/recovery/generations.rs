@@ -18,23 +18,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_membership::admission::own_membership::can_postpone_recovery;
+use hivemind_membership::context::{DropReason, Report};
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::control_outcome::ControlOutcome;
+use hivemind_membership::storage::{
+    Identity, RecoveredRaftLog, RecoveredVoter, Write, replace_log,
+};
+
 use super::operator_changes::OperatorChange;
 use super::recovery_notice::{
     is_caused_by_person, notice_of_follower, notice_of_voter, voter_name,
 };
-use crate::context::{DropReason, Report};
-use crate::control::ControlPlane;
-use crate::control_outcome::ControlOutcome;
-use crate::events::EventLog;
 use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::frames::peer_table::PeerTable;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase, RecoveryError, Reply};
-use crate::own_membership::can_postpone_recovery;
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
-use crate::storage::{Identity, RecoveredRaftLog, RecoveredVoter, Write, replace_log};
 use crate::wire::command::VoterOverride;
 use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};

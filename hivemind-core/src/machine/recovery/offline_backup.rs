@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_membership::control::ReplicatedState;
+use hivemind_membership::storage::cached_cluster_state;
 use hivemind_raft::{
     CONTROL_PLANE_NAME, EntryFault, ReplayError, SnapshotEncoder as _, StateMachine as _,
 };
@@ -17,7 +19,6 @@ use thiserror::Error;
 
 use super::backup::Backup;
 use crate::cluster_state::ClusterState;
-use crate::control::ReplicatedState;
 use crate::copies::region_backup::{RegionBackup, SavedRegion};
 use crate::copies::stored_copy::{FoundLog, StoredCopy};
 use crate::ids::GroupId;
@@ -25,7 +26,6 @@ use crate::keys::Keys;
 use crate::machine::cluster_state_cache;
 use crate::raft::replay::Replayed;
 use crate::regions::GLOBAL;
-use crate::storage::cached_cluster_state;
 use crate::time::Timestamp;
 use crate::wire::region::RegionName;
 

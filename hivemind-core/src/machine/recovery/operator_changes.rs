@@ -7,12 +7,12 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use hivemind_membership::context::Outbox;
+use hivemind_membership::storage::{MAX_CACHE_ENTRY, Write, operator_change_key};
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_state::ClusterState;
-use crate::context::Outbox;
 use crate::ids::{Index, NodeId};
-use crate::storage::{MAX_CACHE_ENTRY, Write, operator_change_key};
 use crate::wire::access::{AdmissionChange, CredentialChange};
 use crate::wire::codec;
 use crate::wire::event::{Event, LeaveReason};

@@ -1,10 +1,11 @@
 //! Recognizes the snapshots of newer versions without decoding them.
 
+use hivemind_membership::control;
 use hivemind_types::error::SnapshotError;
 
 use crate::groups::snapshot_data;
 use crate::ids::GroupId;
-use crate::{control, regions};
+use crate::regions;
 
 /// If a newer version created this snapshot of the control plane or of a region: the number of its
 /// format, and the highest number that this build reads. The beginning of a snapshot suffices.

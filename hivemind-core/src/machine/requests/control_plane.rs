@@ -1,11 +1,12 @@
 //! Sends proposals and linearizable reads to the control plane, and delivers the outcomes.
 
-use crate::control_outcome::{ControlOutcome, ControlRefusal};
-use crate::events::EventLog;
-use crate::frame::Channel;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupMessage;
+
 use crate::ids::{GroupId, Index, NodeId, Position, ProposalId, PublicKey, RequestId};
 use crate::machine::{Machine, Phase, Reply};
-use crate::message::GroupMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage};
 use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
 use crate::role::RoleEvent;

@@ -1,10 +1,10 @@
 //! Requests to publish that wait until the config is durable.
 
 use bytes::Bytes;
+use hivemind_membership::configs::{Configs, PublishOutcome};
+use hivemind_membership::context::Context;
 use hivemind_types::internal::ANNOUNCED_SECTION;
 
-use crate::configs::{Configs, PublishOutcome};
-use crate::context::Context;
 use crate::ids::{RequestId, SectionKind, Seq};
 use crate::machine::interface::effect::{PublishError, Reply};
 use crate::wire::host_config::Section;

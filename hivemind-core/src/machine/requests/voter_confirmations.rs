@@ -6,17 +6,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::protocol::frame::{Channel, Header};
+use hivemind_membership::protocol::message::MembershipMessage;
+
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
-use crate::frame::{Channel, Header};
 use crate::groups::Groups;
 use crate::ids::{Index, NodeId, RequestId};
 use crate::machine::effect_queue::EffectQueue;
 use crate::machine::interface::effect::Reply;
-use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
 use crate::time::Time;
-use crate::timers::Timer;
 use crate::wire::region::RegionInfo;
 
 /// A voter that has not confirmed the event after this time is named in the answer.

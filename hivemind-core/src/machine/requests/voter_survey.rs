@@ -9,20 +9,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use hivemind_membership::admission::own_membership::is_down;
+use hivemind_membership::context::Context;
+use hivemind_membership::control::{ControlPlane, VoterProblem};
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::GroupMessage;
 use hivemind_raft::Configuration;
 use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
-use crate::context::Context;
-use crate::control::{ControlPlane, VoterProblem};
-use crate::frame::Channel;
 use crate::groups::{CopyState, GroupHealth, Groups, probe};
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, Phase};
-use crate::message::GroupMessage;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
-use crate::own_membership::is_down;
 use crate::regions::GLOBAL;
 use crate::wire::feature;
 

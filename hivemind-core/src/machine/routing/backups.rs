@@ -1,8 +1,9 @@
 //! Carries the backup of a region between two drivers. A host of a ship has a connection only to
 //! its home voter, which passes it on.
 
-use crate::context::DropReason;
-use crate::frame::Channel;
+use hivemind_membership::context::DropReason;
+use hivemind_membership::protocol::frame::Channel;
+
 use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::node_message::NodeMessage;

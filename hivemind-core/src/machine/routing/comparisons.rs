@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::context::DropReason;
+use hivemind_membership::events::EventLog;
+
 use crate::cluster_state::ClusterState;
-use crate::context::DropReason;
-use crate::events::EventLog;
 use crate::ids::{GroupId, NodeId};
 use crate::machine::Machine;
 use crate::node_message::comparison::{

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_records::store::Files;
 
 use crate::copies::region_backup::RegionBackup;
@@ -15,7 +16,6 @@ use crate::ids::{GroupId, WriteId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::{Effect, HaltReason, Machine, Phase};
 use crate::problem::ProblemKind;
-use crate::storage::RecoveredRaftLog;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 

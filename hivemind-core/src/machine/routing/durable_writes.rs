@@ -3,10 +3,11 @@
 //! The process may crash between any two writes. Each list of writes is therefore in an order from
 //! which the node can recover.
 
+use hivemind_membership::storage::{Identity, Write};
+
 use crate::ids::WriteId;
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::{Machine, Phase, Reply, cluster_context};
-use crate::storage::{Identity, Write};
 
 impl Machine {
     pub(crate) fn on_stored(&mut self, write_id: WriteId) {

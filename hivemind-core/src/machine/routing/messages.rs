@@ -1,13 +1,14 @@
 //! Passes messages of members to the subsystem that handles them.
 
+use hivemind_membership::context::DropReason;
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
+use hivemind_membership::protocol::message::MembershipMessage;
+
 use super::outputs::gossip_peers;
-use crate::context::DropReason;
-use crate::control::ControlPlane;
-use crate::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::groups::Incoming;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
-use crate::message::MembershipMessage;
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::wire::control_operation::ControlOperation;
 

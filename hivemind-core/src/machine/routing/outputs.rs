@@ -1,13 +1,19 @@
 //! Routes the outputs of each subsystem to other subsystems, the disk and the network.
 
+use hivemind_membership::configs::Output as ConfigsOutput;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::context::transmit::Transmit;
+use hivemind_membership::context::{DropReason, Recipient, Report};
+use hivemind_membership::control::Output as ControlPlaneOutput;
+use hivemind_membership::events::{EventLog, EventLogOutput, GossipPeers};
+use hivemind_membership::protocol::message::GroupOutcome;
+use hivemind_membership::storage::Write;
+use hivemind_membership::swim::{Membership, Output as MembershipOutput};
+
 use super::runs::DISPATCHER_REQUEST;
 use crate::cluster_state::ClusterState;
-use crate::configs::Output as ConfigsOutput;
-use crate::context::{DropReason, Recipient, Report};
-use crate::control::Output as ControlPlaneOutput;
 use crate::copies::asked_group;
 use crate::error::UnknownData;
-use crate::events::{EventLog, EventLogOutput, GossipPeers};
 use crate::groups::GroupsOutput;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
@@ -16,11 +22,6 @@ use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{
     Effect, HaltReason, Machine, Phase, Reply, cluster_context, cluster_state_cache,
 };
-use crate::membership::{Membership, Output as MembershipOutput};
-use crate::message::GroupOutcome;
-use crate::storage::Write;
-use crate::timers::Timer;
-use crate::transmit::Transmit;
 use crate::view::ViewChanges;
 use crate::wire::event::LogEvent;
 

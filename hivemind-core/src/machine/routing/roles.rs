@@ -1,8 +1,9 @@
 //! Updates the roles after a change of the view, notifies them of events, and does what they ask
 //! for.
 
-use crate::configs::PublishOutcome;
-use crate::context::Report;
+use hivemind_membership::configs::PublishOutcome;
+use hivemind_membership::context::Report;
+
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::requests::publish_requests::publish;
 use crate::machine::{Effect, Machine};

@@ -1,15 +1,15 @@
 //! Passes messages, timers and requests about runs to their components, with the data of the region
 //! and of the cluster that these need.
 
+use hivemind_membership::context::DropReason;
+use hivemind_membership::protocol::message::RunsMessage;
 use hivemind_records::internal::wire;
 
-use crate::context::DropReason;
 use crate::groups::AccessRules;
 use crate::groups::Call;
 use crate::ids::{NodeId, RequestId};
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Effect, Machine, Phase, Reply};
-use crate::message::RunsMessage;
 use crate::regions::GLOBAL;
 use crate::runs::{OutputRequest, VacatedNames, VoterView, answer_request, send_response};
 use crate::wire::access::PresentedSecret;

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::context::DropReason;
+use hivemind_membership::events::EventPace;
+use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_types::internal::UsedPart;
 
 use crate::cluster_state::ClusterState;
-use crate::context::DropReason;
-use crate::events::EventPace;
 use crate::ids::NodeId;
 use crate::machine::{Machine, Phase, cluster_context};
-use crate::message::ClusterSnapshot;
 use crate::node_message::ship::ShipMessage;
 use crate::view::View;
 use crate::wire::feature::V0_1_3;

@@ -1,12 +1,13 @@
 //! Connects the subsystem for sites with failure detection, the control plane and the view.
 
-use crate::context::{Context, DropReason};
-use crate::control::ControlPlane;
+use hivemind_membership::context::{Context, DropReason};
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::sites::{self, LeaderContact};
+
 use crate::ids::NodeId;
 use crate::machine::Machine;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::node_message::SiteMessage;
-use crate::sites::{self, LeaderContact};
 
 impl Machine {
     pub(crate) fn check_sites(&mut self) {

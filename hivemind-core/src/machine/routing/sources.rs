@@ -2,13 +2,13 @@
 //! of each source of its view.
 
 use bytes::Bytes;
+use hivemind_membership::context::timers::Timer;
+use hivemind_membership::storage::{EMPTY_REGISTRY_KEY, Write};
 use hivemind_types::internal::PortProbes;
 
 use crate::cluster_state::ClusterState;
 use crate::machine::interface::source::{Source, SourceState};
 use crate::machine::{Machine, Phase, cluster_context};
-use crate::storage::{EMPTY_REGISTRY_KEY, Write};
-use crate::timers::Timer;
 
 impl Machine {
     /// Makes the view of a subscriber incomplete until it has its sources.

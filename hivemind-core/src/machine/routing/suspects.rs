@@ -1,8 +1,9 @@
 //! Connects the subsystem for suspects with failure detection and the view.
 
+use hivemind_membership::protocol::message::FailureReport;
+
 use crate::ids::NodeId;
 use crate::machine::Machine;
-use crate::message::FailureReport;
 use crate::node_message::SuspectList;
 
 impl Machine {

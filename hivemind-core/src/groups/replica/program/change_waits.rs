@@ -6,16 +6,16 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_records::query_queue::{Asker, QUERY_WAIT};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::{Outputs, sender_of};
-use crate::context::Context;
 use crate::groups::AccessRules;
 use crate::groups::replica::ReplicaOutput;
 use crate::ids::Index;
-use crate::message::GroupRequest;
 use crate::time::{Time, Timestamp};
 use crate::wire::access::Right;
 use crate::wire::codec;

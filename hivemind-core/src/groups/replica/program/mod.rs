@@ -23,14 +23,15 @@ use hivemind_records::query_queue::{Asker, MAX_WAITING};
 
 use self::change_waits::ChangeWaits;
 pub use self::change_waits::{GRANTED_STREAM, StateMark};
+use hivemind_membership::context::Context;
+use hivemind_membership::protocol::message::GroupRequest;
+
 use self::query_batch::QueryBatch;
 use super::ReplicaOutput;
-use crate::context::Context;
 use crate::groups::channel::MAX_REQUEST_TIME;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::groups::{AccessRules, ReplicatedData};
 use crate::ids::NodeId;
-use crate::message::GroupRequest;
 use crate::time::Time;
 
 /// A job that takes longer may never end. The replica then counts as stalled, and leaves its work

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_records::query_queue::{ANSWER_BUDGET, Asker};
 use hivemind_records::store::Job;
 
@@ -13,7 +14,6 @@ use super::{Outputs, sender_of};
 use crate::groups::replica::ReplicaOutput;
 use crate::groups::{AccessRules, ReplicatedData};
 use crate::ids::NodeId;
-use crate::message::GroupRequest;
 use crate::wire::codec;
 
 /// The maximum number of queries in a batch.

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use hivemind_membership::fixture::TestContext;
+use hivemind_membership::protocol::message::{GroupMessage, Message};
 use hivemind_raft::{Job, map_message};
 use imbl::OrdMap;
 
 use super::*;
-use crate::fixture::TestContext;
 use crate::groups::channel::{Batch, BatchOutcome};
-use crate::message::{GroupMessage, Message};
 use crate::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
 
 pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);

@@ -6,12 +6,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_membership::context::Context;
 use hivemind_raft::{CatchUpOutcome, CatchUpProof, Offer, RequestTimer, TransferPlan};
 use hivemind_records::internal::{Proof, has_dropped_records, set_proof, waits_for_disk};
 use hivemind_records::repair::{Answer, CatchUp, CatchUpStep, Plan, Question};
 use hivemind_records::store::{FileError, Files};
 
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::ids::GroupId;

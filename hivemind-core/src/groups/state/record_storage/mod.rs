@@ -22,8 +22,9 @@ use hivemind_types::internal::{ContentDigest, Difference};
 
 use self::catch_up::RecordReceiver;
 pub(crate) use self::salvage::RegionLog;
+use hivemind_membership::context::Context;
+
 use super::replicated_state::ReplicatedState;
-use crate::context::Context;
 use crate::groups::ReplicatedData;
 use crate::ids::{Digest256, GroupId, NodeId, ProposalId};
 use crate::node_message::{NodeMessage, PeerMessage};

@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::control::ControlPlane;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 
 use super::regions::name_of;
 use crate::cluster_state::ClusterState;
-use crate::control::ControlPlane;
 use crate::groups::Groups;
 use crate::ids::NodeId;
 use crate::node_message::comparison::{ComparisonFinding, ComparisonStatus, Verdict};

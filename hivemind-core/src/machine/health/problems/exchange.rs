@@ -1,5 +1,9 @@
 //! Tells the voters the problems of this node, and lists those of the whole cluster.
 
+use hivemind_membership::context::{DropReason, Report};
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::frame::Channel;
 use hivemind_types::internal::{
     Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport,
 };
@@ -8,10 +12,6 @@ use super::maintenance::{PlannedStops, excuse_stopped_hosts};
 use super::monitor::{MAX_LISTED, limit_report};
 use super::outages::SilentHostList;
 use crate::cluster_state::ClusterState;
-use crate::context::{DropReason, Report};
-use crate::control::ControlPlane;
-use crate::events::EventLog;
-use crate::frame::Channel;
 use crate::ids::{NodeId, RequestId};
 use crate::machine::Machine;
 use crate::machine::interface::effect::Reply;

@@ -12,13 +12,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::control::{ABSENT_AFTER_MS, ControlPlane};
 use hivemind_types::internal::{
     ExpectedDuring, Outage, ProblemList, ProblemSeverity, ProblemSubject, Symptom, SymptomReport,
 };
 
 use super::outages::roles_lost_with;
 use crate::cluster_state::ClusterState;
-use crate::control::{ABSENT_AFTER_MS, ControlPlane};
 use crate::ids::{NodeId, NodeName};
 use crate::problem::ProblemKind;
 use crate::time::{Now, Time, Timestamp};

@@ -12,6 +12,11 @@ mod state_machines;
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::control::VoterProblem;
+use hivemind_membership::events::EventLog;
+use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::MembershipMessage;
+use hivemind_membership::storage::Identity;
 use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 
 use self::comparisons::comparison_problems;
@@ -20,18 +25,13 @@ use self::regions::{host_subject, name_of, region_problems};
 use self::sites::ShipLink;
 use self::state_machines::state_machine_problems;
 use crate::cluster_state::ClusterState;
-use crate::control::VoterProblem;
-use crate::events::EventLog;
-use crate::frame::Channel;
 use crate::ids::{NodeId, NodeName};
 use crate::machine::frames::peer_table::RefusedCopy;
 use crate::machine::recovery::recovery_notice;
 use crate::machine::{Machine, Phase};
-use crate::message::MembershipMessage;
 use crate::node_message::NodeMessage;
 use crate::problem::{Problem, ProblemKind};
 use crate::regions::GLOBAL;
-use crate::storage::Identity;
 use crate::wire::command::VoterOverride;
 
 /// The maximum number of unreachable members that a node reports.

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::context::Report;
+use hivemind_membership::context::links::Links;
 use hivemind_types::internal::{
     MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, Symptom,
     SymptomReport, problem_tolerance,
@@ -11,9 +13,7 @@ use hivemind_types::internal::{
 use super::maintenance::OwnDrain;
 use super::sites::ShipLink;
 use crate::cluster_state::ClusterState;
-use crate::context::Report;
 use crate::ids::{NodeId, NodeName, RequestId};
-use crate::links::Links;
 use crate::node_message::symptoms::{LastingSymptom, as_problems};
 use crate::problem::{Finding, MAX_PROBLEMS, Problem, ProblemKind};
 use crate::runs::missed_rollouts::MissedRollouts;

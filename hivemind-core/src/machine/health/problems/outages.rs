@@ -6,17 +6,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_membership::control::{ABSENT_AFTER_MS, ControlPlane};
+use hivemind_membership::suspects::Suspects;
 use hivemind_types::internal::{
     Outage, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport,
 };
 
 use super::sites::cut_off;
 use crate::cluster_state::ClusterState;
-use crate::control::{ABSENT_AFTER_MS, ControlPlane};
 use crate::duration_text;
 use crate::ids::{NodeId, NodeName, SectionKind};
 use crate::problem::ProblemKind;
-use crate::suspects::Suspects;
 use crate::time::{Now, Timestamp};
 use crate::view::View;
 use crate::wire::member_info::MemberInfo;
