@@ -126,6 +126,7 @@ use self::health::condition_monitor::ConditionMonitor;
 use self::health::fork_monitor::ForkMonitor;
 use self::health::leadership_log::LeadershipLog;
 use self::health::problems::monitor::ProblemMonitor;
+use self::health::problems::must_reach;
 use self::health::steady_clock::SteadyClock;
 use self::recovery::operator_changes::OperatorChanges;
 use self::requests::control_plane::{ControlClient, ProposalOrigin};
@@ -303,7 +304,14 @@ impl Machine {
             }
             MachineInput::DialUnanswered { peer } => {
                 if let Some(node) = self.member_with_key(&peer) {
-                    if self.must_reach(node) {
+                    if let Some(log) = &self.event_log
+                        && must_reach(
+                            self.node(),
+                            node,
+                            self.sites.home_voter(),
+                            log.cluster_state(),
+                        )
+                    {
                         self.problems.on_unanswered_ping(node, self.now.time);
                     }
                     self.membership
@@ -321,7 +329,9 @@ impl Machine {
                 self.on_group_logs_reopened(after, logs)
             }
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
-            MachineInput::SourceChanged { source, state } => self.on_source_changed(source, state),
+            MachineInput::SourceChanged { source, state } => {
+                self.source_tracker().on_source_changed(source, state)
+            }
             MachineInput::LogsChecked { damaged, requests } => {
                 self.log_scrubs.finished = requests;
                 self.on_logs_checked(&damaged);
@@ -395,7 +405,7 @@ impl Machine {
                 self.set_driver_symptoms(findings.into_iter().map(Into::into).collect())
             }
             MachineInput::DriverSymptoms { symptoms } => self.set_driver_symptoms(symptoms),
-            MachineInput::ListProblems { request } => self.list_problems(request),
+            MachineInput::ListProblems { request } => self.problem_exchange().list(request),
             MachineInput::ConfirmAtVoters { request, index } => {
                 let state = self.event_log.as_ref().map(EventLog::cluster_state);
                 self.confirmations.start(

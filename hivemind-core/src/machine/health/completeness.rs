@@ -15,7 +15,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::ids::Index;
+use crate::cluster_state::ClusterState;
+use crate::ids::{Index, NodeName};
 use crate::machine::interface::source::{Source, SourceState};
 use crate::time::Time;
 
@@ -28,6 +29,19 @@ const STORED_TIMEOUT: Duration = Duration::from_millis(2_500);
 const MISSING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Progress prolongs the wait up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
+
+/// The cluster state, unless it shows that the host `name` does not get all configs. A new role may
+/// not be admitted yet.
+pub(crate) fn subscribed_state<'a>(
+    state: Option<&'a ClusterState>,
+    name: &NodeName,
+) -> Option<&'a ClusterState> {
+    let state = state?;
+    let is_subscriber = state
+        .member_by_name(name)
+        .is_none_or(|own| own.is_subscriber());
+    (is_subscriber && state.is_full()).then_some(state)
+}
 
 #[derive(Clone, Copy, Debug)]
 struct Wait {

@@ -267,7 +267,7 @@ impl Machine {
                 .set_differing_ends(machine.copies.differing_ends(identity.epoch.generation));
         }
         machine.write_start(bootstrap, &cache)?;
-        machine.await_sources();
+        machine.source_tracker().await_sources();
         publish_requests::remove_undeclared(
             &machine.profile.roles,
             &mut machine.configs,

@@ -86,21 +86,4 @@ impl Machine {
         self.with_copies(|copies, host| copies.keep_all_as_differing(control, host));
         self.rejoin();
     }
-
-    /// Each region reports its own lost entries.
-    pub(crate) fn damaged_log_problems(&self) -> Vec<String> {
-        let mut problems = Vec::new();
-        if self.problems.has_damaged_logs {
-            problems.push("a Raft log or snapshot of this host is damaged. The host writes it again from its memory: keep the daemon running until this \
-                 problem ends, and check the disk".to_owned());
-        }
-        if self
-            .control
-            .as_ref()
-            .is_some_and(|control| control.loss().is_some())
-        {
-            problems.push(LogLoss::problem("the control plane", "hivemind recover"));
-        }
-        problems
-    }
 }

@@ -15,7 +15,6 @@ use crate::groups::{CopyProgress, RegionCopy, RepairCounts};
 use crate::ids::{GroupId, WriteId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::{Effect, HaltReason, Machine, Phase};
-use crate::problem::ProblemKind;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::RegionName;
 
@@ -149,7 +148,7 @@ impl Machine {
         selected: Option<&str>,
         others: &[HostCopies],
     ) -> Result<ControlOperation, RegionRecoveryError> {
-        let is_disk_full = self.is_disk_full();
+        let is_disk_full = self.problems.is_disk_full();
         self.with_copies(|copies, host| {
             copies.choose_region_copy(name, selected, others, is_disk_full, &host.view())
         })
@@ -161,17 +160,10 @@ impl Machine {
         backup: &RegionBackup,
         others: &[HostCopies],
     ) -> Result<ControlOperation, RegionRecoveryError> {
-        let is_disk_full = self.is_disk_full();
+        let is_disk_full = self.problems.is_disk_full();
         self.with_copies(|copies, host| {
             copies.choose_backup(backup, others, is_disk_full, &host.view())
         })
-    }
-
-    fn is_disk_full(&self) -> bool {
-        self.problems
-            .driver_symptoms
-            .iter()
-            .any(|symptom| symptom.kind == ProblemKind::DiskFull)
     }
 
     /// Deletes a copy, unless the cluster uses it. Returns whether it did.

@@ -114,9 +114,11 @@ impl Machine {
             NodeMessage::Ship(message) => return self.handle_ship_message(from, message),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
             NodeMessage::Problems(message) => {
-                return self.handle_symptoms_message(from, message.into());
+                return self.problem_exchange().handle_message(from, message.into());
             }
-            NodeMessage::Symptoms(message) => return self.handle_symptoms_message(from, message),
+            NodeMessage::Symptoms(message) => {
+                return self.problem_exchange().handle_message(from, message);
+            }
             NodeMessage::Suspects(list) => self.handle_suspect_list(from, list),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
             NodeMessage::Admission(_) | NodeMessage::Fork(_) => {

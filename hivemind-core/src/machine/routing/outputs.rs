@@ -35,7 +35,8 @@ impl Machine {
         }
         // A node that says that it is ready must answer, so the roles get this view without any
         // delay.
-        if self.update_completeness() {
+        if self.source_tracker().update_completeness() {
+            self.update_condition();
             self.update_roles();
         }
         self.update_view();
@@ -112,7 +113,7 @@ impl Machine {
                 | Recipient::Peer { .. } => outgoing.push(message),
             }
         }
-        progress || self.sync_hosts_of_missed_events()
+        progress || self.source_tracker().sync_hosts_of_missed_events()
     }
 
     /// Creates a new view if anything changed, and schedules an update of the roles.
@@ -393,7 +394,7 @@ impl Machine {
                 self.completeness.set(Source::Configs, SourceState::Current)
             }
             ConfigsOutput::InitialSync { complete: false } => {
-                self.await_sources();
+                self.source_tracker().await_sources();
                 self.update_condition();
             }
             ConfigsOutput::Persist {

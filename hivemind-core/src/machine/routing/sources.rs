@@ -2,17 +2,54 @@
 //! of each source of its view.
 
 use bytes::Bytes;
+use hivemind_membership::admission::own_membership::NodeProfile;
+use hivemind_membership::configs::Configs;
+use hivemind_membership::context::Context;
 use hivemind_membership::context::timers::Timer;
+use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::{EMPTY_REGISTRY_KEY, Write};
+use hivemind_membership::swim::Membership;
 use hivemind_types::internal::PortProbes;
 
-use crate::cluster_state::ClusterState;
+use crate::machine::health::completeness::{Completeness, subscribed_state};
+use crate::machine::health::condition_monitor::ConditionMonitor;
 use crate::machine::interface::source::{Source, SourceState};
+use crate::machine::view_builder::ViewBuilder;
 use crate::machine::{Machine, Phase, cluster_context};
 
 impl Machine {
+    pub(crate) fn source_tracker(&mut self) -> SourceTracker<'_> {
+        SourceTracker {
+            ctx: context!(self),
+            phase: self.phase,
+            profile: &self.profile,
+            log: self.event_log.as_ref(),
+            membership: &self.membership,
+            condition_monitor: &self.condition_monitor,
+            views: &self.views,
+            configs: &mut self.configs,
+            completeness: &mut self.completeness,
+        }
+    }
+}
+
+/// Derives the state of each source from the subsystem that has it.
+pub(crate) struct SourceTracker<'a> {
+    ctx: Context<'a>,
+    phase: Phase,
+    profile: &'a NodeProfile,
+    log: Option<&'a EventLog>,
+    membership: &'a Membership,
+    condition_monitor: &'a ConditionMonitor,
+    views: &'a ViewBuilder,
+    configs: &'a mut Configs,
+    completeness: &'a mut Completeness,
+}
+
+impl SourceTracker<'_> {
     /// Makes the view of a subscriber incomplete until it has its sources.
     pub(crate) fn await_sources(&mut self) {
+        // Only subscribers need the configs of other hosts.
         if self
             .profile
             .roles
@@ -26,7 +63,7 @@ impl Machine {
         } else {
             SourceState::Missing
         };
-        self.completeness.begin_wait(configs, self.now.time);
+        self.completeness.begin_wait(configs, self.ctx.now.time);
     }
 
     /// Handles the driver's report about one of its sources.
@@ -34,7 +71,7 @@ impl Machine {
         if source == Source::Registry && state != SourceState::Missing {
             let is_empty = !self.views.has_registered();
             if std::mem::replace(&mut self.completeness.was_registry_empty, is_empty) != is_empty {
-                self.out.writes.push(Write::Cache(vec![(
+                self.ctx.out.writes.push(Write::Cache(vec![(
                     EMPTY_REGISTRY_KEY,
                     is_empty.then(Bytes::new),
                 )]));
@@ -42,20 +79,21 @@ impl Machine {
         }
         self.completeness.set(source, state);
         if state == SourceState::Missing {
-            self.completeness.record_progress(self.now.time);
+            self.completeness.record_progress(self.ctx.now.time);
         }
     }
 
     /// Fetches the configs once more if hosts have joined while this node was stopped. Returns
     /// whether it does.
     pub(crate) fn sync_hosts_of_missed_events(&mut self) -> bool {
+        // This matters only during the wait, and only a current member knows all hosts.
         if self.completeness.is_complete()
             || self.condition_monitor.condition().stale
             || self.phase != Phase::Member
         {
             return false;
         }
-        let Some(log) = &self.event_log else {
+        let Some(log) = self.log else {
             return false;
         };
         let Some(known) = self
@@ -74,20 +112,23 @@ impl Machine {
             return false;
         }
         self.configs
-            .start_membership(&cluster_context(log, &self.membership), &mut context!(self));
+            .start_membership(&cluster_context(log, self.membership), &mut self.ctx);
         true
     }
 
-    /// Returns whether the view has just become complete.
+    /// Returns whether the view has just become complete. The caller must then update the
+    /// condition.
     pub(crate) fn update_completeness(&mut self) -> bool {
         if self.completeness.is_complete() || self.phase == Phase::Starting {
             return false;
         }
-        let Some(state) = self.subscribed_state() else {
+        let Some(state) =
+            subscribed_state(self.log.map(EventLog::cluster_state), &self.profile.name)
+        else {
             return false;
         };
-        let own = self.node();
-        let now = self.now.time;
+        let own = self.ctx.node;
+        let now = self.ctx.now.time;
         // Until the end of its restart is committed, the node would leave out its own instances.
         let lacks_events =
             self.condition_monitor.condition().stale || state.restarting().contains_key(&own);
@@ -121,23 +162,9 @@ impl Machine {
         let has_answers = !self.completeness.is_missing(Source::Configs)
             || configs.keys().any(|host| *host != own);
         if let Some(at) = self.completeness.update(is_online, has_answers, now) {
-            self.timers.set(at, Timer::Roles);
+            self.ctx.timers.set(at, Timer::Roles);
         }
-        let has_ended = self.completeness.is_complete();
-        if has_ended {
-            self.update_condition();
-        }
-        has_ended
-    }
-
-    /// The cluster state, unless it shows that this node does not get all configs. A new role may
-    /// not be admitted yet.
-    pub(crate) fn subscribed_state(&self) -> Option<&ClusterState> {
-        let state = self.event_log.as_ref()?.cluster_state();
-        let is_subscriber = state
-            .member_by_name(&self.profile.name)
-            .is_none_or(|own| own.is_subscriber());
-        (is_subscriber && state.is_full()).then_some(state)
+        self.completeness.is_complete()
     }
 
     /// Whether the next view can have instances on silent hosts that the driver has not seen.
@@ -156,7 +183,9 @@ impl Machine {
 
     /// A cache can lack configs, for example after a crash during the first synchronization.
     fn has_config_of_each_host(&self) -> bool {
-        let Some(state) = self.subscribed_state() else {
+        let Some(state) =
+            subscribed_state(self.log.map(EventLog::cluster_state), &self.profile.name)
+        else {
             return false;
         };
         let kinds = || self.profile.roles.iter().flat_map(|role| &role.subscribes);
@@ -166,10 +195,10 @@ impl Machine {
             .filter(|member| member.name != self.profile.name);
         let mut publishers = others.filter(|member| kinds().any(|kind| member.publishes(kind)));
         // A limited ship never gets the configs of the hosts that it does not use.
-        let is_limited = self.configs.is_limited(self.node(), state);
+        let is_limited = self.configs.is_limited(self.ctx.node, state);
         publishers.all(|member| {
             self.configs.by_member().contains_key(&member.node)
-                || (is_limited && member.site() != state.site_of(self.node()))
+                || (is_limited && member.site() != state.site_of(self.ctx.node))
         })
     }
 }

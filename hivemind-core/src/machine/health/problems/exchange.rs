@@ -1,23 +1,34 @@
 //! Tells the voters the problems of this node, and lists those of the whole cluster.
+//!
+//! Each member reports its own problems to the voters, which keep them in memory for a limited
+//! time. So a voter can list all problems at once. Any other node asks the voters, and lists only
+//! its own problems if none of them responds in time.
 
-use hivemind_membership::context::{DropReason, Report};
+use std::sync::Arc;
+
+use hivemind_membership::context::{Context, DropReason, Report};
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::frame::Channel;
+use hivemind_membership::protocol::message::MembershipMessage;
+use hivemind_membership::suspects::Suspects;
 use hivemind_types::internal::{
     Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport,
 };
 
-use super::maintenance::{PlannedStops, excuse_stopped_hosts};
-use super::monitor::{MAX_LISTED, limit_report};
+use super::maintenance::excuse_stopped_hosts;
+use super::monitor::{MAX_LISTED, ProblemMonitor, limit_report};
 use super::outages::SilentHostList;
 use crate::cluster_state::ClusterState;
-use crate::ids::{NodeId, RequestId};
-use crate::machine::Machine;
+use crate::ids::{NodeId, NodeName, RequestId};
+use crate::machine::effect_queue::EffectQueue;
 use crate::machine::interface::effect::Reply;
+use crate::machine::{Machine, Phase};
 use crate::node_message::NodeMessage;
 use crate::node_message::symptoms::{LastingSymptom, SymptomsMessage};
 use crate::problem::{MAX_PROBLEMS, ProblemKind};
+use crate::time::Now;
+use crate::view::View;
 use crate::wire::feature::V0_1_3;
 
 /// The whole list behind the last [`Reply::Problems`], which has room only for kinds and texts.
@@ -26,19 +37,75 @@ pub fn last_problem_list(machine: &Machine) -> ProblemList {
 }
 
 impl Machine {
+    pub(crate) fn problem_exchange(&mut self) -> ProblemExchange<'_> {
+        ProblemExchange {
+            ctx: context!(self),
+            now: self.now,
+            name: &self.profile.name,
+            phase: self.phase,
+            is_degraded: self.condition_monitor.condition().degraded,
+            home_voter: self.sites.home_voter(),
+            state: self.event_log.as_ref().map(EventLog::cluster_state),
+            view: self.views.current().map(Arc::as_ref),
+            control: self.control.as_deref(),
+            suspects: &self.suspects,
+            monitor: &mut self.problems,
+            effects: &mut self.effects,
+        }
+    }
+}
+
+/// Sends and receives the messages about problems.
+pub(crate) struct ProblemExchange<'a> {
+    ctx: Context<'a>,
+    /// This node's own clock. That of `ctx` is earlier if most members contradict it.
+    now: Now,
+    name: &'a NodeName,
+    phase: Phase,
+    is_degraded: bool,
+    home_voter: Option<NodeId>,
+    state: Option<&'a ClusterState>,
+    view: Option<&'a View>,
+    control: Option<&'a ControlPlane>,
+    suspects: &'a Suspects,
+    monitor: &'a mut ProblemMonitor,
+    effects: &'a mut EffectQueue,
+}
+
+impl ProblemExchange<'_> {
+    /// Sends what is due after a check of this node's problems.
+    pub(super) fn tick(&mut self) {
+        self.expire_requests();
+        // Until its membership is confirmed, this node may know outdated members and voters.
+        if self.phase == Phase::Member
+            && let Some(state) = self.state
+        {
+            self.ping_silent_members(state);
+            self.report(state);
+        }
+    }
+
+    fn ping_silent_members(&mut self, state: &ClusterState) {
+        // A partitioned member has a problem of its own, and returns automatically.
+        let should_respond =
+            |node| state.is_member(node) && !state.is_cut_off(node) && !state.is_dormant(node);
+        for node in self.monitor.due_pings(should_respond, self.now.time) {
+            let ping = NodeMessage::Membership(MembershipMessage::Ping { token: 0 });
+            self.ctx.transmit(node, Channel::Datagram, ping);
+        }
+    }
+
     /// Sends the problems of this node to the voters, if a report is due.
-    pub(super) fn report_problems(&mut self) {
-        let own = self.node();
-        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
-            return;
-        };
-        let home_voter = self.sites.home_voter();
+    fn report(&mut self, state: &ClusterState) {
+        let own = self.ctx.node;
+        let home_voter = self.home_voter;
+        // A ship without a home voter has no link. It reports when the link returns.
         if state.is_aboard(own) && home_voter.is_none() {
             return;
         }
         let is_large = state.turns_at_voters() > 1;
         let Some(symptoms) = self
-            .problems
+            .monitor
             .report(is_large || home_voter.is_some(), self.now.time)
         else {
             return;
@@ -49,45 +116,38 @@ impl Machine {
             .collect();
         // In a large cluster, each report needs a new connection. The voter passes it on.
         if is_large {
-            voters = self.rng.sample(&voters, 1);
+            voters = self.ctx.rng.sample(&voters, 1);
         }
         self.send_symptoms(&voters, SymptomsMessage::Report(symptoms));
     }
 
     fn send_symptoms(&mut self, recipients: &[NodeId], message: SymptomsMessage) {
-        let has_feature = self
-            .event_log
-            .as_ref()
-            .is_some_and(|log| log.cluster_state().has_feature(V0_1_3));
+        let has_feature = self.state.is_some_and(|state| state.has_feature(V0_1_3));
         let message = if has_feature && !message.is_empty() {
             NodeMessage::Symptoms(message)
         } else {
             NodeMessage::Problems(message.texts())
         };
         for &node in recipients {
-            context!(self).transmit(node, Channel::Ordered, message.clone());
+            self.ctx.transmit(node, Channel::Ordered, message.clone());
         }
     }
 
     /// Answers a request of the driver, or asks the voters.
-    pub(crate) fn list_problems(&mut self, request: RequestId) {
+    pub(crate) fn list(&mut self, request: RequestId) {
         if self.knows_all_problems() {
             return self.reply_with_problems(&[request], self.known_problems(MAX_LISTED));
         }
-        self.problems.wait_for_answer(request, self.now.time);
-        let voters: Vec<NodeId> = self
-            .event_log
-            .iter()
-            .flat_map(|log| log.cluster_state().voters())
-            .collect();
+        self.monitor.wait_for_answer(request, self.now.time);
+        let voters: Vec<NodeId> = self.state.iter().flat_map(|state| state.voters()).collect();
         self.send_symptoms(&voters, SymptomsMessage::Request);
     }
 
     /// Answers the requests for which no voter has answered in time.
-    pub(super) fn expire_problem_requests(&mut self) {
+    fn expire_requests(&mut self) {
         let expired = self
-            .problems
-            .take_expired(&self.timers.links, self.now.time);
+            .monitor
+            .take_expired(&self.ctx.timers.links, self.now.time);
         if !expired.is_empty() {
             self.reply_with_problems(
                 &expired,
@@ -106,12 +166,9 @@ impl Machine {
             .reports
             .iter()
             .filter(|report| report.symptom.kind == ProblemKind::NoQuorum);
-        if let Some(report) = without_quorum.max_by_key(|report| {
-            (
-                report.id() == QUORUM_PROBLEM,
-                report.member == self.profile.name,
-            )
-        }) {
+        if let Some(report) = without_quorum
+            .max_by_key(|report| (report.id() == QUORUM_PROBLEM, report.member == *self.name))
+        {
             list.outages.push(Outage {
                 report: report.clone(),
                 lost: [ProblemSubject::Cluster].into(),
@@ -128,16 +185,16 @@ impl Machine {
                 },
             );
         }
-        self.problems.last_list = list;
+        self.monitor.last_list = list;
     }
 
     fn knows_all_problems(&self) -> bool {
-        self.state_as_voter().is_some() && self.problems.is_complete(self.now.time)
+        self.state_as_voter().is_some() && self.monitor.is_complete(self.now.time)
     }
 
     /// What this node knows without asking, with at most `own_limit` problems of its own.
     fn known_problems(&self, own_limit: usize) -> ProblemList {
-        let Some((state, control)) = self.state_as_voter().zip(self.control.as_deref()) else {
+        let Some((state, control)) = self.state_as_voter().zip(self.control) else {
             return ProblemList {
                 reports: self.own_reports(),
                 outages: Vec::new(),
@@ -145,19 +202,21 @@ impl Machine {
             };
         };
         let leader = control.leader().and_then(|leader| state.member(leader));
-        let planned = self.planned_stops(state, control);
+        let planned =
+            self.monitor
+                .planned_stops(self.ctx.node, state, control, self.is_degraded, self.now);
         let mut silent = SilentHostList::new(
             state,
             control,
-            &self.suspects,
-            &self.problems.missed_aboard(state, self.now.time),
+            self.suspects,
+            &self.monitor.missed_aboard(state, self.now.time),
             |host| planned.is_away(host),
             self.now,
         );
-        if let Some(view) = self.view() {
+        if let Some(view) = self.view {
             silent.add_hidden_sites(view);
         }
-        let reporter = leader.map_or(&self.profile.name, |leader| &leader.name);
+        let reporter = leader.map_or(self.name, |leader| &leader.name);
         let mut outages = silent.outages(reporter);
         outages.extend(planned.outages(reporter));
         outages.sort_by_key(|outage| (outage.part_of.is_some(), outage.report.symptom.is_notice()));
@@ -167,8 +226,8 @@ impl Machine {
             });
         outages.truncate(MAX_LISTED);
         let reports = self
-            .problems
-            .of_cluster(self.node(), own_limit, state, self.now.time);
+            .monitor
+            .of_cluster(self.ctx.node, own_limit, state, self.now.time);
         let mut list = ProblemList {
             reports,
             outages,
@@ -178,26 +237,10 @@ impl Machine {
         list
     }
 
-    pub(super) fn planned_stops(
-        &self,
-        state: &ClusterState,
-        control: &ControlPlane,
-    ) -> PlannedStops {
-        // A stop may have cost the quorum.
-        if self.condition_monitor.condition().degraded {
-            return PlannedStops::default();
-        }
-        let reports = || {
-            self.problems
-                .of_cluster(self.node(), MAX_LISTED, state, self.now.time)
-        };
-        PlannedStops::find(state, control, reports, self.now)
-    }
-
     fn own_reports(&self) -> Vec<SymptomReport> {
-        let own = self.problems.own_up_to(MAX_LISTED).into_iter();
+        let own = self.monitor.own_up_to(MAX_LISTED).into_iter();
         own.map(|LastingSymptom { since, symptom }| SymptomReport {
-            member: self.profile.name.clone(),
+            member: self.name.clone(),
             since,
             symptom,
         })
@@ -207,12 +250,8 @@ impl Machine {
     /// The cluster state, if this node is a voter.
     fn state_as_voter(&self) -> Option<&ClusterState> {
         self.control
-            .as_ref()
             .filter(|control| ControlPlane::is_voter_or_learner(control))?;
-        self.event_log
-            .as_ref()
-            .map(EventLog::cluster_state)
-            .filter(|state| state.is_voter(self.node()))
+        self.state.filter(|state| state.is_voter(self.ctx.node))
     }
 
     /// Stores the problems of a member, if this node is a voter and has capacity. Returns whether
@@ -221,9 +260,10 @@ impl Machine {
         if self.state_as_voter().is_none() {
             return false;
         }
-        let is_stored = self.problems.on_report(member, symptoms, self.now.time);
+        let is_stored = self.monitor.on_report(member, symptoms, self.now.time);
         if !is_stored {
-            context!(self).report(Report::Limit("members whose problems a voter keeps"));
+            self.ctx
+                .report(Report::Limit("members whose problems a voter keeps"));
         }
         is_stored
     }
@@ -232,7 +272,7 @@ impl Machine {
     ///
     /// # Errors
     /// The reason why the message was dropped.
-    pub(crate) fn handle_symptoms_message(
+    pub(crate) fn handle_message(
         &mut self,
         from: NodeId,
         message: SymptomsMessage,
@@ -240,14 +280,11 @@ impl Machine {
         match message {
             SymptomsMessage::Report(symptoms) => {
                 let symptoms = limit_report(symptoms);
-                let is_news = !symptoms.is_empty() || self.problems.has_report_of(from);
+                let is_news = !symptoms.is_empty() || self.monitor.has_report_of(from);
                 if self.store_report(from, symptoms.clone()) && is_news {
-                    let voters = self
-                        .event_log
-                        .iter()
-                        .flat_map(|log| log.cluster_state().voters());
+                    let voters = self.state.iter().flat_map(|state| state.voters());
                     let others: Vec<NodeId> = voters
-                        .filter(|voter| ![self.node(), from].contains(voter))
+                        .filter(|voter| ![self.ctx.node, from].contains(voter))
                         .collect();
                     self.send_symptoms(
                         &others,
@@ -281,25 +318,22 @@ impl Machine {
                 }
                 self.send_symptoms(&[from], SymptomsMessage::Response(list));
             }
+            // The requester has asked all voters, and another one may know more.
             SymptomsMessage::Request => {}
             SymptomsMessage::Response(mut list) => {
-                let is_from_voter = self
-                    .event_log
-                    .as_ref()
-                    .is_some_and(|log| log.cluster_state().is_voter(from));
+                let is_from_voter = self.state.is_some_and(|state| state.is_voter(from));
                 if !is_from_voter || list.reports.len().max(list.outages.len()) > MAX_LISTED {
                     return Err(DropReason::Invalid(
                         "a list of problems from a node that is not a voter, or a list that is too long",
                     ));
                 }
                 // The voters may not know the latest problems of this node yet.
-                list.reports
-                    .retain(|report| report.member != self.profile.name);
+                list.reports.retain(|report| report.member != *self.name);
                 list.reports.extend(self.own_reports());
                 excuse_stopped_hosts(&mut list);
                 list.reports
                     .sort_by_key(|report| (report.since, report.member.clone()));
-                let waiting = self.problems.take_waiting();
+                let waiting = self.monitor.take_waiting();
                 if !waiting.is_empty() {
                     self.reply_with_problems(&waiting, list);
                 }

@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use hivemind_membership::context::Report;
 use hivemind_membership::context::links::Links;
+use hivemind_membership::control::ControlPlane;
 use hivemind_types::internal::{
     MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, Symptom,
     SymptomReport, problem_tolerance,
 };
 
-use super::maintenance::OwnDrain;
+use super::maintenance::{OwnDrain, PlannedStops};
 use super::sites::ShipLink;
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName, RequestId};
@@ -204,6 +205,13 @@ pub(crate) struct ProblemMonitor {
 }
 
 impl ProblemMonitor {
+    /// Whether the driver reports that the disk is full.
+    pub(crate) fn is_disk_full(&self) -> bool {
+        self.driver_symptoms
+            .iter()
+            .any(|symptom| symptom.kind == ProblemKind::DiskFull)
+    }
+
     /// A member did not answer a ping or an attempt to connect. It may still answer other members.
     pub(crate) fn on_unanswered_ping(&mut self, node: NodeId, now: Time) {
         if self.unanswered.len() < MAX_UNANSWERED {
@@ -511,6 +519,23 @@ impl ProblemMonitor {
                 symptom: one.symptom,
             })
             .collect()
+    }
+
+    /// On a voter: the hosts that are stopped on purpose.
+    pub(super) fn planned_stops(
+        &self,
+        own: NodeId,
+        state: &ClusterState,
+        control: &ControlPlane,
+        is_degraded: bool,
+        now: Now,
+    ) -> PlannedStops {
+        // A stop may have cost the quorum.
+        if is_degraded {
+            return PlannedStops::default();
+        }
+        let reports = || self.of_cluster(own, MAX_LISTED, state, now.time);
+        PlannedStops::find(state, control, reports, now)
     }
 
     /// A request of the driver waits for the answer of a voter.
