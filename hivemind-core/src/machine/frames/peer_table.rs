@@ -23,9 +23,9 @@ use crate::wire::member_info::JoinRequest;
 /// started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 
-/// The sender of a frame, as far as this node can tell.
+/// The owner of the key that a frame came from, as far as this node can tell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Sender {
+pub(crate) enum KeyOwner {
     /// A member with the key of the connection.
     Member,
     /// A member of another neighborhood. Its key cannot be verified, but the message needs no
@@ -76,15 +76,15 @@ impl PeerTable {
         message: &NodeMessage,
         cluster_state: &ClusterState,
         ctx: &mut Context<'_>,
-    ) -> Result<Sender, DropReason> {
+    ) -> Result<KeyOwner, DropReason> {
         let Some(member) = cluster_state.member(header.from) else {
             if !cluster_state.is_member(header.from) || cluster_state.is_full() {
-                return Ok(Sender::Unknown);
+                return Ok(KeyOwner::Unknown);
             }
             let has_other_id = cluster_state.member_by_key(&peer).is_some();
             self.out_of_scope
                 .check(peer, header.from, message, has_other_id)?;
-            return Ok(Sender::OutOfScope);
+            return Ok(KeyOwner::OutOfScope);
         };
         if member.key != peer {
             // While this node follows a new generation, its cluster state is that of the former
@@ -93,11 +93,11 @@ impl PeerTable {
             return if is_same_history {
                 Err(DropReason::KeyMismatch)
             } else {
-                Ok(Sender::Unknown)
+                Ok(KeyOwner::Unknown)
             };
         }
         if header.from == ctx.node {
-            return Ok(Sender::ThisNode);
+            return Ok(KeyOwner::ThisNode);
         }
         self.check_process(
             peer,
@@ -111,7 +111,7 @@ impl PeerTable {
         } else {
             self.sources.insert(header.from, source);
         }
-        Ok(Sender::Member)
+        Ok(KeyOwner::Member)
     }
 
     /// Drops frames of earlier processes and of copies of a member.

@@ -246,7 +246,7 @@ impl Machine {
         }
         let round = self.condition_monitor.start_membership(self.now.time);
         self.membership.reset();
-        self.update_neighborhood();
+        self.failure_detection().update_neighborhood();
         let Some(log) = &self.event_log else { return };
         if self.condition_monitor.condition().stale {
             self.completeness.synced_from = Some(log.position().index);
@@ -290,14 +290,7 @@ impl Machine {
             self.on_own_voting_status(status);
         }
         self.update_raft_members();
-        self.answer_granted_joins();
-    }
-
-    pub(crate) fn answer_granted_joins(&mut self) {
-        if let Some(log) = &mut self.event_log {
-            self.admission
-                .answer_granted_joins(log, &mut context!(self));
-        }
+        self.admission_gate().answer_granted_joins();
     }
 
     /// Stops the node if it lacks an enabled feature, for example after a downgrade. Returns
@@ -318,38 +311,6 @@ impl Machine {
             ));
         }
         is_missing
-    }
-
-    /// Passes the node's current neighborhood to the failure detector.
-    pub(crate) fn update_neighborhood(&mut self) {
-        let Some(log) = &self.event_log else { return };
-        let cluster_state = log.cluster_state();
-        let Some((id, neighborhood)) = cluster_state.neighborhood_of(self.node()) else {
-            return;
-        };
-        let own = self.node();
-        let behind_nat: BTreeSet<NodeId> = neighborhood
-            .members
-            .iter()
-            .copied()
-            .filter(|&node| !cluster_state.can_connect(own, node))
-            .collect();
-        let is_swim_peer = |peer: &NodeId| {
-            *peer != own && !behind_nat.contains(peer) && !behind_nat.contains(&own)
-        };
-        let peers: Vec<NodeId> = neighborhood
-            .members
-            .iter()
-            .copied()
-            .filter(is_swim_peer)
-            .collect();
-        let created = neighborhood.created;
-        self.membership.set_voters(cluster_state.voters().collect());
-        self.membership.set_behind_nat(behind_nat);
-        self.membership
-            .enter_neighborhood(id, created, &peers, &mut context!(self));
-        self.membership
-            .connect_from_behind_nat(cluster_state, &mut context!(self));
     }
 
     /// Requests a new snapshot, because events that this node lacks were compacted or its cluster
@@ -645,7 +606,7 @@ impl Machine {
             }
             self.announce_settings();
             self.check_sites();
-            self.check_suspects();
+            self.failure_detection().check_suspects();
             self.check_forks();
             self.check_date();
             self.roll_out_features(!is_pending);

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::ids::{NeighborhoodId, NodeId, Position};
+use crate::ids::{NodeId, Position};
 use crate::machine::{Effect, HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
 use crate::role::RoleEvent;
 use crate::wire::event::{Event, LeaveReason, LogEvent};
@@ -56,7 +56,7 @@ impl Machine {
             event: Arc::clone(&event),
         });
         self.on_own_membership_event(own, &event);
-        self.answer_granted_joins();
+        self.admission_gate().answer_granted_joins();
         if let Event::Joined { member, .. } = &*event {
             for early in self.early_frames.take(&member.key, self.now.time) {
                 if let Err(reason) = self.handle_frame(early.peer, early.source, early.frame) {
@@ -76,14 +76,14 @@ impl Machine {
                 ..
             } => {
                 if let Some(old) = supersedes {
-                    self.on_member_left(*old);
+                    self.failure_detection().on_member_left(*old);
                 }
                 self.views
                     .changed
                     .members
                     .extend(listed.iter().map(|member| member.node));
                 self.admission.on_joined(&member.key, member.node);
-                self.record_site_contact(member.node);
+                self.failure_detection().record_site_contact(member.node);
                 self.views.changed.members.insert(member.node);
                 // Look the neighborhood up, because a later event that is already applied may have
                 // split it.
@@ -94,25 +94,25 @@ impl Machine {
                     })
                 });
                 if member.node != own && is_neighbor {
-                    self.update_neighborhood();
+                    self.failure_detection().update_neighborhood();
                 }
             }
             Event::Left { node, listed, .. } => {
-                self.on_member_left(*node);
+                self.failure_detection().on_member_left(*node);
                 self.views
                     .changed
                     .members
                     .extend(listed.iter().map(|member| member.node));
             }
-            Event::Split { from, into, moved } => {
-                self.on_neighborhoods_changed([*from, *into], moved.iter().copied())
-            }
+            Event::Split { from, into, moved } => self
+                .failure_detection()
+                .on_neighborhoods_changed([*from, *into], moved.iter().copied()),
             Event::Merged {
                 from,
                 into,
                 members,
             } => {
-                self.on_neighborhoods_changed(
+                self.failure_detection().on_neighborhoods_changed(
                     [*from, *into],
                     members.iter().map(|member| member.node),
                 );
@@ -126,8 +126,8 @@ impl Machine {
                     .changed
                     .members
                     .extend([member].into_iter().chain(listed).map(|member| member.node));
-                self.record_site_contact(member.node);
-                self.on_reach_changed(member.node);
+                self.failure_detection().record_site_contact(member.node);
+                self.failure_detection().on_reach_changed(member.node);
                 // With its site, the members that this node knows may have changed, and which of
                 // them are near.
                 if member.node == own
@@ -141,13 +141,13 @@ impl Machine {
             }
             Event::AddressesChanged { node, .. } => {
                 self.views.changed.members.insert(*node);
-                self.on_reach_changed(*node);
+                self.failure_detection().on_reach_changed(*node);
             }
             Event::Restarted { node } | Event::RestartOverdue { node } => {
                 self.views.changed.members.insert(*node);
                 self.views.changed.configs.insert(*node);
                 if matches!(event, Event::Restarted { .. }) {
-                    self.record_site_contact(*node);
+                    self.failure_detection().record_site_contact(*node);
                 }
             }
             Event::Restarting { node, .. }
@@ -187,51 +187,6 @@ impl Machine {
             | Event::CaChanged(_)
             | Event::AbsentHostEvicted { .. }
             | Event::AdmissionChanged(_) => {}
-        }
-    }
-
-    /// Neighborhoods were split or merged. If this node is in one of them, it has new neighbors and
-    /// knows other members. `moved` are the members that the event names.
-    fn on_neighborhoods_changed(
-        &mut self,
-        changed: [NeighborhoodId; 2],
-        moved: impl Iterator<Item = NodeId>,
-    ) {
-        let Some(cluster_state) = self.event_log.as_ref().map(|log| log.cluster_state()) else {
-            return;
-        };
-        let own = cluster_state.neighborhood_of(self.node());
-        if let Some((_, neighborhood)) = own.filter(|(id, _)| changed.contains(id)) {
-            self.views
-                .changed
-                .members
-                .extend(neighborhood.members.iter().copied().chain(moved));
-            self.update_neighborhood();
-        }
-    }
-
-    /// A member may have moved behind NAT, or back, or has told its addresses on a ship.
-    fn on_reach_changed(&mut self, node: NodeId) {
-        let Some(log) = self
-            .event_log
-            .as_ref()
-            .filter(|_| self.phase == Phase::Member)
-        else {
-            return;
-        };
-        if self.membership.behind_nat().contains(&node)
-            == log.cluster_state().can_connect(self.node(), node)
-        {
-            self.update_neighborhood();
-        }
-    }
-
-    pub(super) fn on_member_left(&mut self, node: NodeId) {
-        self.views.changed.members.insert(node);
-        self.views.changed.reachability.insert(node);
-        self.peers.remove(node);
-        if node != self.node() {
-            self.membership.member_left(node, &mut context!(self));
         }
     }
 

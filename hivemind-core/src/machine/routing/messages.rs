@@ -31,9 +31,9 @@ impl Machine {
             return Ok(());
         }
         match message {
-            NodeMessage::Membership(MembershipMessage::FailureReport(report)) => {
-                self.handle_failure_report(from, &report)
-            }
+            NodeMessage::Membership(MembershipMessage::FailureReport(report)) => self
+                .failure_detection()
+                .handle_failure_report(from, &report),
             NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }) => {
                 if let Some(control) = &mut self.control {
                     control.handle_probe_request(from, suspect, &mut context!(self));
@@ -119,7 +119,7 @@ impl Machine {
             NodeMessage::Symptoms(message) => {
                 return self.problem_exchange().handle_message(from, message);
             }
-            NodeMessage::Suspects(list) => self.handle_suspect_list(from, list),
+            NodeMessage::Suspects(list) => self.failure_detection().handle_suspect_list(from, list),
             NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
             NodeMessage::Admission(_) | NodeMessage::Fork(_) => {
                 debug_assert!(false, "these messages are handled before")
@@ -164,7 +164,7 @@ impl Machine {
         // proposal.
         if let ControlGroupMessage::Forward(proposal) = &message
             && let ControlOperation::Join(join) = &proposal.command
-            && self.would_oust(&join.request)
+            && self.admission_gate().would_oust(&join.request)
         {
             return Ok(());
         }

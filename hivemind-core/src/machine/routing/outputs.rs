@@ -307,14 +307,14 @@ impl Machine {
             Some(_) | None => {
                 self.replace_cluster_state(cluster_state);
                 self.membership.reset();
-                self.update_neighborhood();
+                self.failure_detection().update_neighborhood();
                 let Some(log) = &self.event_log else { return };
                 self.configs.handle_new_cluster_state(
                     &cluster_context(log, &self.membership),
                     &mut context!(self),
                 );
                 // The new position may include joins that wait for an answer.
-                self.answer_granted_joins();
+                self.admission_gate().answer_granted_joins();
             }
         }
     }
@@ -380,7 +380,8 @@ impl Machine {
             }
             // This node is a voter, so its failure report is also for itself.
             MembershipOutput::FailureReport(report) => {
-                self.handle_failure_report(self.node(), &report)
+                let own = self.node();
+                self.failure_detection().handle_failure_report(own, &report)
             }
         }
     }

@@ -105,11 +105,11 @@ impl Machine {
             .filter(|node| !snapshot.cluster_state.is_member(*node))
             .collect();
         for node in gone {
-            self.on_member_left(node);
+            self.failure_detection().on_member_left(node);
         }
         self.admission.finish_request();
         self.replace_cluster_state(snapshot.cluster_state);
-        self.update_neighborhood();
+        self.failure_detection().update_neighborhood();
         let Some(log) = &mut self.event_log else {
             return;
         };

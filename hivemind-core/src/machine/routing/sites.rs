@@ -80,13 +80,4 @@ impl Machine {
             self.update_condition();
         }
     }
-
-    /// A member has sent a frame, or an event shows that it is alive.
-    pub(crate) fn record_site_contact(&mut self, node: NodeId) {
-        if let Some(log) = &self.event_log {
-            self.refused_ships.on_contact(node, log.cluster_state());
-            self.sites
-                .record_contact(node, log.cluster_state(), &context!(self));
-        }
-    }
 }
