@@ -71,6 +71,7 @@ mod cluster_state_cache;
 mod effect_queue;
 mod frames;
 pub(crate) mod health;
+mod identity_file;
 pub(crate) mod interface;
 mod lifecycle;
 pub(crate) mod recovery;
@@ -133,6 +134,7 @@ use self::requests::control_plane::{ControlClient, ProposalOrigin};
 use self::requests::publish_requests::{self, PublishRequests};
 use self::requests::voter_confirmations::VoterConfirmations;
 use self::requests::voter_survey::Surveys;
+use self::routing::backups::BackupRelay;
 use self::routing::comparisons::LogScrubs;
 use self::routing::outputs::gossip_peers;
 use self::view_builder::ViewBuilder;
@@ -143,7 +145,6 @@ use crate::ids::{BootNonce, GroupId, NodeId, Position, PublicKey, SectionKind};
 use crate::injected_bug::InjectedBug;
 use crate::keys::Keys;
 use crate::node_message::NodeFrame;
-use crate::node_message::backup::BackupMessage;
 use crate::rng::Rng;
 use crate::role::{AnyDesiredState, InstalledRoles, RoleSpec, RoleStatus};
 use crate::runs::Runs;
@@ -205,8 +206,7 @@ pub struct Machine {
     requests: ControlClient,
     confirmations: VoterConfirmations,
     surveys: Surveys,
-    /// What the current frame has for the driver.
-    received_backup: Option<BackupMessage>,
+    backups: BackupRelay,
     log_scrubs: LogScrubs,
     /// See `lifecycle/legacy_groups.rs`.
     awaits_founders: bool,
@@ -261,7 +261,7 @@ impl Machine {
                     {
                         context!(self).report_dropped(peer, reason);
                     }
-                    answer = self.received_backup.take().map(InputAnswer::Backup);
+                    answer = self.backups.take_received().map(InputAnswer::Backup);
                 }
             }
             MachineInput::Connected { peer, features } => {
@@ -355,7 +355,7 @@ impl Machine {
             }
             MachineInput::Read { request } if self.phase == Phase::Member => {
                 self.requests.read(request, &mut context!(self));
-                self.send_requests();
+                self.control_requests().send_due();
             }
             MachineInput::Read { request } => self.effects.reply(request, Reply::NotReadable),
             // Like a proposal to the control plane, which has the same voters. Later, nobody could
@@ -422,7 +422,7 @@ impl Machine {
                 request,
                 question,
                 credential,
-            } => self.ask_about_runs(request, question, credential),
+            } => self.run_router().ask(request, question, credential),
             MachineInput::RunProgress { .. } | MachineInput::Output { .. }
                 if self.phase != Phase::Member => {}
             MachineInput::RunProgress { report } => {
@@ -444,7 +444,7 @@ impl Machine {
                     .request_leader(group, target, &mut context!(self))
             }
             MachineInput::CompareCopies { group, trusted } => {
-                self.request_comparison(group, trusted)
+                self.comparison_router().request(group, trusted)
             }
             MachineInput::PrepareStop => self.groups.prepare_stop(),
             MachineInput::StartSurvey => {
@@ -460,7 +460,7 @@ impl Machine {
                 number,
             } => {
                 answer = Some(InputAnswer::RecoveryPlan(
-                    self.recovery_plan(last_generation, number),
+                    self.recovery_planner().plan(last_generation, number),
                 ));
             }
             MachineInput::PlanRegionRecovery {
@@ -479,7 +479,11 @@ impl Machine {
                     self.choose_backup(&backup, &others),
                 ));
             }
-            MachineInput::SendBackup(message) => self.send_backup(message),
+            MachineInput::SendBackup(message) => {
+                if let Some(view) = self.views.current() {
+                    BackupRelay::send(message, view, &mut context!(self));
+                }
+            }
             MachineInput::DeleteRegionCopy { id } => {
                 answer = Some(InputAnswer::RegionCopyDeleted(self.delete_unused_copy(&id)))
             }
@@ -754,7 +758,7 @@ impl Machine {
             Timer::Roles => self.update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
-            Timer::RunQuestion { number } => self.expire_run_request(number),
+            Timer::RunQuestion { number } => self.run_router().expire_request(number),
         }
     }
 

@@ -302,7 +302,7 @@ impl Machine {
         last_generation: u16,
         number: u32,
     ) -> Result<Recovery, RecoveryError> {
-        self.recovery_plan(last_generation, number)
+        self.recovery_planner().plan(last_generation, number)
     }
 
     /// See [`MachineInput::PlanRegionRecovery`].

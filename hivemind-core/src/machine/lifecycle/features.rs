@@ -1,11 +1,9 @@
-//! Enables the features that all hosts have supported for long enough.
+//! Tells the driver which features are enabled, and how far the others are.
 
 use hivemind_membership::control::{ControlPlane, needs_operator};
 use hivemind_membership::events::EventLog;
 
 use crate::machine::Machine;
-use crate::machine::requests::control_plane::ProposalOrigin;
-use crate::wire::control_operation::ControlOperation;
 use crate::wire::feature::{self, FeatureName, FeatureProgress};
 
 impl Machine {
@@ -41,26 +39,5 @@ impl Machine {
             .map(hivemind_membership::storage::stored_format)
             .max()
             .unwrap_or(1)
-    }
-
-    /// On a voter or learner, follows which hosts support the features. The leader enables each due
-    /// feature, if it `may_propose`.
-    pub(crate) fn roll_out_features(&mut self, may_propose: bool) {
-        let Some((control, state)) = self
-            .control
-            .as_ref()
-            .and_then(|control| Some((control, control.state()?)))
-        else {
-            return;
-        };
-        self.feature_rollout.update(state, &mut context!(self));
-        let due = (may_propose && control.is_current_leader())
-            .then(|| self.feature_rollout.due(state).next().cloned());
-        if let Some(feature) = due.flatten() {
-            self.propose(
-                ControlOperation::EnableFeature { feature },
-                ProposalOrigin::Node,
-            );
-        }
     }
 }

@@ -3,21 +3,49 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_membership::context::Context;
+use hivemind_membership::control::ControlPlane;
 use hivemind_membership::control::legacy::Founders;
+use hivemind_membership::storage::Identity;
 
-use crate::groups::RegionPart;
+use crate::copies::RegionCopies;
+use crate::groups::{Groups, RegionPart};
 use crate::ids::GroupId;
 use crate::machine::Machine;
-use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
+    pub(crate) fn legacy_groups(&mut self) -> LegacyGroups<'_> {
+        LegacyGroups {
+            ctx: context!(self),
+            raft_seed: self.raft_seed,
+            identity: self.identity.as_ref(),
+            control: self.control.as_deref(),
+            copies: &self.copies,
+            groups: &mut self.groups,
+            awaits_founders: &mut self.awaits_founders,
+        }
+    }
+}
+
+/// The installed groups, with the logs that show whether this node has ever had a part in them.
+pub(crate) struct LegacyGroups<'a> {
+    ctx: Context<'a>,
+    raft_seed: u64,
+    identity: Option<&'a Identity>,
+    control: Option<&'a ControlPlane>,
+    copies: &'a RegionCopies,
+    groups: &'a mut Groups,
+    awaits_founders: &'a mut bool,
+}
+
+impl LegacyGroups<'_> {
     /// Whether this node comes from the old version, and has never had a part in an installed
     /// group. Its replicas must not run before the founders are known: a founder starts with a new
     /// log, and would forget its votes.
     pub(crate) fn comes_from_old_version(&self) -> bool {
         self.has_only_control_log()
-            && self.control.as_ref().is_some_and(|control| {
+            && self.control.is_some_and(|control| {
                 control.founders().is_some()
                     && control
                         .cluster_state()
@@ -35,39 +63,33 @@ impl Machine {
         !logs.chain(self.copies.waiting_groups()).any(is_installed)
     }
 
-    /// Starts the installed groups when the founders are known.
-    pub(crate) fn start_missing_groups(&mut self, is_proposal_pending: bool) {
-        let node = self.node();
-        let Some(control) = self
+    /// Starts the installed groups when the founders are known. Until then, returns an operation
+    /// that makes the control plane decide on them.
+    pub(crate) fn start_missing(&mut self, is_proposal_pending: bool) -> Option<ControlOperation> {
+        let node = self.ctx.node;
+        let control = self
             .control
-            .as_ref()
-            .filter(|control| control.is_voter_or_learner())
-        else {
-            return;
-        };
+            .filter(|control| control.is_voter_or_learner())?;
         // The founders may be lost before they have started. The voter that continues the cluster
         // then is their only founder.
         let is_alone = control
             .cluster_state()
             .is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));
-        if !(self.awaits_founders || is_alone) || !self.has_only_control_log() {
-            return;
+        if !(*self.awaits_founders || is_alone) || !self.has_only_control_log() {
+            return None;
         }
         let founders = match control.founders() {
-            Some(Founders::Undecided) if is_proposal_pending => return,
+            Some(Founders::Undecided) if is_proposal_pending => return None,
             // Any command decides. This one has no other effect.
             Some(Founders::Undecided) => {
-                return self.propose(
-                    ControlOperation::FinishRestart { node },
-                    ProposalOrigin::Node,
-                );
+                return Some(ControlOperation::FinishRestart { node });
             }
             Some(Founders::Decided(_)) if is_alone => [node].into(),
             Some(Founders::Decided(founders)) => founders,
-            None if is_alone => return,
+            None if is_alone => return None,
             None => BTreeSet::new(),
         };
-        self.awaits_founders = false;
+        *self.awaits_founders = false;
         // After a recovery, a group without data runs as a learner.
         let is_missing = |group: &GroupId| {
             !group.is_created_region() && self.groups.overview().is_started(*group) == is_alone
@@ -91,8 +113,9 @@ impl Machine {
                 (node, false),
                 part,
                 self.raft_seed,
-                &mut context!(self),
+                &mut self.ctx,
             );
         }
+        None
     }
 }

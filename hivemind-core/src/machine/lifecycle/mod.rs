@@ -2,6 +2,7 @@
 
 mod features;
 mod legacy_groups;
+mod periodic_checks;
 mod phases;
 pub(super) mod prebuilt_cluster;
 pub(super) mod startup;

@@ -1,27 +1,22 @@
 //! Changes of a node's own membership: it joins, becomes a learner or voter, leaves, or joins
 //! again.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_membership::admission::Output as AdmissionOutput;
-use hivemind_membership::admission::own_membership::OwnMembership;
 use hivemind_membership::context::Report;
 use hivemind_membership::context::links::{ship_keepalive_interval, voters_for_ship};
-use hivemind_membership::context::timers::Timer;
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use hivemind_membership::protocol::frame::{Header, LeaderHeartbeat};
 use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_membership::storage::Identity;
-use hivemind_records::internal::KnownDate;
 
 use crate::cluster_state::ClusterState;
 use crate::copies::RegionCopies;
 use crate::ids::{GroupId, Index, NodeId, PublicKey};
 use crate::machine::effect_queue::AfterWrite;
-use crate::machine::health::clock_monitor::TOLERANCE_MS;
 use crate::machine::health::leader_heartbeat::HeartbeatSource;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
@@ -29,7 +24,6 @@ use crate::node_message::NodeMessage;
 use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
 use crate::view::ViewChanges;
-use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::VotingStatus;
 use crate::wire::feature::{self, MAX_LACKING};
 
@@ -51,7 +45,11 @@ impl Machine {
         match output {
             None => {}
             Some(AdmissionOutput::StoreGrant { node, snapshot }) => {
-                self.store_grant(node, snapshot)
+                let name = self.profile.name.clone();
+                let boot = self.boot;
+                let reserved_seq = self.configs.reserved_seq();
+                self.identity_file()
+                    .store_grant(node, snapshot, name, boot, reserved_seq)
             }
             Some(AdmissionOutput::Resume) => {
                 self.condition_monitor.catches_up_to = Some(header.index);
@@ -77,39 +75,6 @@ impl Machine {
                 self.halt(HaltReason::DuplicateIdentity { node })
             }
         }
-    }
-
-    fn store_grant(&mut self, node: NodeId, snapshot: Box<ClusterSnapshot>) {
-        let cluster = snapshot.cluster_state.cluster();
-        let epoch = snapshot.cluster_state.epoch();
-        // This includes seqs that were reserved before the node had an identity on disk.
-        let reserved_seq = self.configs.reserved_seq();
-        let name = self.profile.name.clone();
-        let boot = self.boot;
-        let recovery_key = snapshot.cluster_state.recovery_key();
-        let raft_groups = BTreeSet::new();
-        let first = Identity {
-            cluster,
-            epoch,
-            node,
-            name,
-            raft_groups,
-            boot,
-            reserved_seq,
-            recovery_key,
-            recovery_notice: None,
-            recovered_by: None,
-        };
-        self.identity.get_or_insert(first);
-        let change = |identity: &mut Identity| {
-            identity.node = node;
-            identity.epoch = epoch;
-            identity.raft_groups.clear();
-            identity.boot = boot;
-            identity.reserved_seq = reserved_seq;
-            identity.recovery_key = recovery_key;
-        };
-        self.write_identity(change, Vec::new(), AfterWrite::JoinGranted(snapshot));
     }
 
     /// The grant of a join is durable. The node is a member under its new id.
@@ -143,6 +108,7 @@ impl Machine {
     }
 
     pub(crate) fn replace_cluster_state(&mut self, cluster_state: ClusterState) {
+        let recovery_key = cluster_state.recovery_key();
         let settings = &self.settings.events;
         let limit = if cluster_state.is_voter(self.node()) {
             settings.voter_tail_bytes
@@ -162,31 +128,11 @@ impl Machine {
             None => self.event_log = Some(EventLog::new(cluster_state, limit)),
         }
         self.update_raft_members();
-        self.store_recovery_key();
+        self.identity_file().store_recovery_key(recovery_key);
         self.sites.repeat_use();
         let Some(log) = &self.event_log else { return };
         self.views.changed.merge(ViewChanges::everything());
         cluster_state_cache::save_cluster_state(log.cluster_state(), &mut self.out);
-    }
-
-    /// Writes the cluster's recovery key to the identity, if it was replaced.
-    pub(crate) fn store_recovery_key(&mut self) {
-        let key = self
-            .event_log
-            .as_ref()
-            .and_then(|log| log.cluster_state().recovery_key());
-        if key.is_some()
-            && self
-                .identity
-                .as_ref()
-                .is_some_and(|identity| identity.recovery_key != key)
-        {
-            self.write_identity(
-                |identity| identity.recovery_key = key,
-                Vec::new(),
-                AfterWrite::Nothing,
-            );
-        }
     }
 
     /// Tells all Raft groups of this node which members are voters and learners, and the rights of
@@ -233,17 +179,7 @@ impl Machine {
         }
         self.enter_phase(Phase::Member);
         self.admission.finish_request();
-        if self
-            .identity
-            .as_ref()
-            .is_some_and(|identity| identity.recovered_by.is_some())
-        {
-            self.write_identity(
-                |identity| identity.recovered_by = None,
-                Vec::new(),
-                AfterWrite::Nothing,
-            );
-        }
+        self.identity_file().forget_recovered_voter();
         let round = self.condition_monitor.start_membership(self.now.time);
         self.membership.reset();
         self.failure_detection().update_neighborhood();
@@ -364,7 +300,8 @@ impl Machine {
                         .retain(|group| group.is_created_region());
                     identity.raft_groups.insert(GroupId::CONTROL);
                 };
-                self.write_identity(change, Vec::new(), AfterWrite::BecomeLearner { node });
+                self.identity_file()
+                    .write(change, Vec::new(), AfterWrite::BecomeLearner { node });
             }
             VotingStatus::Learner | VotingStatus::Voter | VotingStatus::None => {}
         }
@@ -458,7 +395,8 @@ impl Machine {
                 drop_logs.push(self.copies.drop_raft_logs(true));
             }
             drop_logs.push(self.copies.drop_raft_logs(false));
-            self.write_identity(remove_id, drop_logs, AfterWrite::Nothing);
+            self.identity_file()
+                .write(remove_id, drop_logs, AfterWrite::Nothing);
         }
         self.membership.reset();
         self.enter_phase(Phase::Joining);
@@ -508,123 +446,6 @@ impl Machine {
         {
             self.update_condition();
         }
-    }
-
-    /// Tells the cluster if the roles, the vote or the features of this node have changed.
-    fn announce_settings(&mut self) {
-        let reduced = self.copies.profile_during_repair(&self.host_view());
-        let own = OwnMembership {
-            profile: reduced.as_ref().unwrap_or(&self.profile),
-            ..own_membership!(self)
-        };
-        if let Some(command) = self.admission.announce_settings(&own, &context!(self)) {
-            self.propose(command, ProposalOrigin::Node);
-        }
-    }
-
-    /// Tells the cluster which state machines this node can run, if that has changed or if one of
-    /// them waits for a host.
-    fn declare_state_machines(&mut self) {
-        let node = self.node();
-        let state = self
-            .event_log
-            .as_ref()
-            .map(EventLog::cluster_state)
-            .filter(|state| state.has_feature(feature::V0_1_3));
-        let Some(state) = state else { return };
-        let changed = state.new_declaration(node, self.groups.programs());
-        if changed.is_some() || state.held_state_machine_for(node).is_some() {
-            let names = changed.unwrap_or_else(|| self.groups.programs());
-            self.propose(
-                ControlOperation::DeclareStateMachines { node, names },
-                ProposalOrigin::Node,
-            );
-        }
-    }
-
-    /// As the leader, sets the log clock back if it is ahead of the wall clocks of most members.
-    fn correct_log_clock(&mut self) {
-        let Some(control) = self.control.as_ref().filter(|control| control.is_leader()) else {
-            return;
-        };
-        let Some(state) = control.cluster_state() else {
-            return;
-        };
-        let is_ahead = control.log_time(self.now).0.saturating_sub(self.now.wall.0) > TOLERANCE_MS;
-        if is_ahead
-            && state.first_restarting().is_none()
-            && self
-                .clocks
-                .is_confirmed(self.now, state.member_ids().len() == 1)
-        {
-            self.propose(
-                ControlOperation::SetClockBack { to: self.now.wall },
-                ProposalOrigin::Node,
-            );
-        }
-    }
-
-    /// Tells the regions what this node knows about the date. While that is not enough for one of
-    /// them, it asks other members.
-    fn check_date(&mut self) {
-        let mut ctx = context!(self);
-        self.steady_clock.save_if_due(ctx.out);
-        let own = self.steady_clock.date();
-        // The context has an earlier time if most members contradict this clock.
-        self.groups.handle_date(KnownDate {
-            date: ctx.now.wall,
-            ..own
-        });
-        if self.groups.overview().date_problems().next().is_some() {
-            self.steady_clock
-                .ask(self.clocks.agreeing(self.now), &mut ctx);
-        }
-    }
-
-    /// Repeats what must be known to the cluster about this node, and schedules the next check.
-    /// Does nothing if `round` belongs to an earlier membership.
-    pub(crate) fn continue_condition_checks(&mut self, round: u64) {
-        if !self.condition_monitor.is_current(round) {
-            return;
-        }
-        self.admission
-            .handle_check_timer(&own_membership!(self), &mut context!(self));
-        if self.phase == Phase::Member {
-            if !self.has_own_proposal() {
-                for command in self.copies.due_reports(&self.host_view()) {
-                    self.propose(command, ProposalOrigin::Node);
-                }
-            }
-            self.with_copies(RegionCopies::continue_moves);
-            self.with_copies(RegionCopies::review_copies);
-            let is_pending = self.has_own_proposal();
-            for command in
-                self.admission
-                    .repeat_return(is_pending, &own_membership!(self), &context!(self))
-            {
-                self.propose(command, ProposalOrigin::Node);
-            }
-            self.announce_settings();
-            self.check_sites();
-            self.failure_detection().check_suspects();
-            self.check_forks();
-            self.check_date();
-            self.roll_out_features(!is_pending);
-            self.start_missing_groups(is_pending);
-            if !is_pending {
-                self.correct_log_clock();
-                self.declare_state_machines();
-            }
-        }
-        self.with_copies(RegionCopies::finish_copy_repair);
-        self.continue_after_lost_entries();
-        let delay = self.timers.align(
-            self.settings.control.leader_heartbeat_interval,
-            self.settings.raft.tick,
-            self.now.time,
-        );
-        self.timers
-            .set(self.now.time + delay, Timer::CheckCondition { round });
     }
 
     /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if

@@ -17,6 +17,7 @@ use hivemind_membership::storage::{
     EMPTY_REGISTRY_KEY, Identity, RecoveredRaftLog, RecoveredState, Write,
 };
 use hivemind_membership::swim::Membership;
+use hivemind_raft::LogLoss;
 use thiserror::Error;
 
 use crate::copies::RegionCopies;
@@ -169,6 +170,21 @@ fn first_member(profile: &NodeProfile, key: PublicKey, settings: &Settings) -> M
     }
 }
 
+/// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter
+/// needs a new id from the others.
+fn can_use_control_log(
+    log: &RecoveredRaftLog,
+    identity: Option<&Identity>,
+    events: Option<&EventLog>,
+) -> bool {
+    let Some(identity) = identity else {
+        return false;
+    };
+    let is_sole_voter =
+        events.is_some_and(|events| events.cluster_state().voters().eq([identity.node]));
+    is_sole_voter || !LogLoss::of_log(log).is_some_and(LogLoss::is_unbounded)
+}
+
 impl Machine {
     /// Creates a machine. Then carry out its first effects ([`Machine::poll_effect`]).
     ///
@@ -259,7 +275,7 @@ impl Machine {
             awaits_founders: false,
             views: Default::default(),
             dropped_frames: 0,
-            received_backup: None,
+            backups: Default::default(),
         };
         if let Some(identity) = &machine.identity {
             machine
@@ -316,7 +332,7 @@ impl Machine {
                 self.with_copies(|copies, host| copies.remember_region_labels(&host.view()));
                 self.abandon_lost_identity();
                 let boot = self.boot;
-                self.write_identity(
+                self.identity_file().write(
                     |identity| identity.boot = boot,
                     Vec::new(),
                     AfterWrite::Start,
@@ -460,10 +476,9 @@ impl Machine {
             .identity
             .as_ref()
             .is_some_and(|identity| identity.was_voter() && !identity.node.is_none());
-        let raft_log = self
-            .copies
-            .take_control_log()
-            .filter(|log| was_voter && self.can_use_control_log(log));
+        let raft_log = self.copies.take_control_log().filter(|log| {
+            was_voter && can_use_control_log(log, self.identity.as_ref(), self.event_log.as_ref())
+        });
         if was_voter && raft_log.is_none() {
             self.with_copies(|copies, host| copies.on_control_log_lost(&host.view()));
             self.recover_installed_groups();
@@ -491,7 +506,7 @@ impl Machine {
         if !self.start_control_plane(raft_log) {
             return false;
         }
-        self.awaits_founders = self.comes_from_old_version();
+        self.awaits_founders = self.legacy_groups().comes_from_old_version();
         if self.awaits_founders {
             return self.resume_as_voter();
         }

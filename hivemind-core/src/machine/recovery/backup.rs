@@ -29,7 +29,7 @@ use super::recovery_notice::notice_of_voter;
 use crate::caught_panic::catch_panic;
 use crate::cluster_state::ClusterState;
 use crate::copies::region_backup::{RegionBackup, SavedRegion};
-use crate::copies::{RestoredCopies, copy_of_backup};
+use crate::copies::{RegionCopies, RestoredCopies, copy_of_backup};
 use crate::groups::{
     InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data,
     snapshot_time,
@@ -101,6 +101,16 @@ pub struct BackupSource {
 }
 
 impl BackupSource {
+    fn new(
+        copies: &RegionCopies,
+        groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
+    ) -> Self {
+        BackupSource {
+            groups,
+            files: copies.files().cloned(),
+        }
+    }
+
     /// Encodes the data, with all records. That takes as much memory as the regions have bytes.
     ///
     /// # Panics
@@ -172,16 +182,6 @@ impl BackupSource {
 }
 
 impl Machine {
-    fn backup_source(
-        &self,
-        groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
-    ) -> BackupSource {
-        BackupSource {
-            groups,
-            files: self.copies.files().cloned(),
-        }
-    }
-
     /// The data of all Raft groups. For a current backup, make a linearizable read of each group
     /// first.
     ///
@@ -206,7 +206,7 @@ impl Machine {
         for (group, copy) in self.copies.held_copies(&self.host_view()) {
             groups.insert(group, Box::new(copy));
         }
-        Ok(self.backup_source(groups))
+        Ok(BackupSource::new(&self.copies, groups))
     }
 
     /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last
@@ -214,7 +214,10 @@ impl Machine {
     /// the node had lost the state of the control plane.
     pub fn backup_of_copy(&self, id: &str) -> Option<(Timestamp, BackupSource)> {
         let copy = self.copies.cluster_copy(id, &*self.keys)?;
-        Some((copy.changed_at, self.backup_source(copy.groups)))
+        Some((
+            copy.changed_at,
+            BackupSource::new(&self.copies, copy.groups),
+        ))
     }
 
     /// The data of one region. It is empty if this node has no copy.
@@ -225,7 +228,8 @@ impl Machine {
             .contents()
             .encoders()
             .filter(|(group, _)| *group == region && is_offered);
-        self.backup_source(
+        BackupSource::new(
+            &self.copies,
             encoders
                 .filter_map(|(group, encoder)| Some((group, encoder?)))
                 .collect(),
@@ -241,7 +245,10 @@ pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
             .held_copies(&machine.host_view())
             .remove(&group)?,
     );
-    Some(machine.backup_source(BTreeMap::from([(group, copy)])))
+    Some(BackupSource::new(
+        &machine.copies,
+        BTreeMap::from([(group, copy)]),
+    ))
 }
 
 /// All that the replica of a region has, without a majority. That includes the last entries of its
@@ -258,7 +265,10 @@ pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSou
     }
     let (_, copy) = machine.groups.contents().freeze(group, &*machine.keys)?;
     let encoder = catch_panic(|| copy.encoder(&*machine.keys)).ok()?.ok()?;
-    Some(machine.backup_source(BTreeMap::from([(group, encoder)])))
+    Some(BackupSource::new(
+        &machine.copies,
+        BTreeMap::from([(group, encoder)]),
+    ))
 }
 
 impl RegionBackup {

@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_membership::context::Report;
-use hivemind_membership::storage::RecoveredRaftLog;
-use hivemind_raft::LogLoss;
 
 use crate::ids::GroupId;
 use crate::machine::{Machine, Phase};
@@ -32,19 +30,6 @@ impl Machine {
         }
     }
 
-    /// Whether the control plane can start with a log. If the extent of a loss is unknown, a voter
-    /// needs a new id from the others.
-    pub(crate) fn can_use_control_log(&self, log: &RecoveredRaftLog) -> bool {
-        let Some(identity) = &self.identity else {
-            return false;
-        };
-        let is_sole_voter = self
-            .event_log
-            .as_ref()
-            .is_some_and(|events| events.cluster_state().voters().eq([identity.node]));
-        is_sole_voter || !LogLoss::of_log(log).is_some_and(LogLoss::is_unbounded)
-    }
-
     /// Recovers a cluster whose only member has lost entries of the control plane. Other members
     /// would have applied the lost events, and follow a new generation only with the consent of an
     /// operator.
@@ -60,7 +45,7 @@ impl Machine {
         if !is_only_member || loss.has_voter_change() || self.groups.failures().has_failed() {
             return;
         }
-        if let Ok(recovery) = self.recovery_plan(0, 0) {
+        if let Ok(recovery) = self.recovery_planner().plan(0, 0) {
             let _repeated_at_next_check = self.begin_generation(
                 None,
                 SignedRecovery {

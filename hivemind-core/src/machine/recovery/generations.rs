@@ -16,8 +16,6 @@
 //! member of the new generation             resync
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hivemind_membership::admission::own_membership::can_postpone_recovery;
 use hivemind_membership::context::{DropReason, Report};
 use hivemind_membership::control::ControlPlane;
@@ -27,85 +25,20 @@ use hivemind_membership::storage::{
     Identity, RecoveredRaftLog, RecoveredVoter, Write, replace_log,
 };
 
-use super::operator_changes::OperatorChange;
-use super::recovery_notice::{
-    is_caused_by_person, notice_of_follower, notice_of_voter, voter_name,
-};
-use crate::ids::{Epoch, GroupId, Index, NodeId, NodeName, PublicKey, RequestId};
+use super::recovery_notice::{notice_of_follower, notice_of_voter, voter_name};
+use crate::ids::{GroupId, PublicKey, RequestId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::frames::peer_table::PeerTable;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase, RecoveryError, Reply};
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
-use crate::wire::command::VoterOverride;
-use crate::wire::event::{Event, VotingStatus};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
 /// The maximum number of discarded changes of each Raft group to report.
 const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
-    /// What an operator signs so that this node continues the cluster alone.
-    pub(crate) fn recovery_plan(
-        &mut self,
-        last_generation: u16,
-        number: u32,
-    ) -> Result<Recovery, RecoveryError> {
-        let lacks_only_global = self.lacks_only_global();
-        let Some((control, identity)) = self.control.as_ref().zip(self.identity.as_ref()) else {
-            return Err(RecoveryError::NotAVoter);
-        };
-        let cluster = identity.cluster;
-        let generation = identity.epoch.generation.max(last_generation);
-        let ctx = context!(self);
-        let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        // A former voter still has data, but newer changes are missing in it.
-        if !state.is_some_and(|state| state.raft_members().contains_key(&identity.node)) {
-            return Err(RecoveryError::NotAVoter);
-        }
-        let (last, time) = control
-            .last_recoverable_event(&ctx)
-            .ok_or(RecoveryError::NotAVoter)?;
-        let has_majority = control.hears_majority(&ctx)
-            || self
-                .condition_monitor
-                .hears_other_voter(&ctx.settings.control, ctx.now.time);
-        if has_majority && !lacks_only_global {
-            return Err(RecoveryError::HasMajority);
-        }
-        let epoch = Epoch::of_recovery(
-            generation.checked_add(1).ok_or(RecoveryError::Outdated)?,
-            number,
-            &self.keys.public(),
-        );
-        let kept_until = self
-            .groups
-            .contents()
-            .recoverable_times(&ctx)
-            .chain([(GroupId::CONTROL, time)])
-            .collect();
-        let voter = self.keys.public();
-        let addresses = self.profile.addresses.clone();
-        let voters = state
-            .iter()
-            .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
-        let others = voters.filter(|member| member.key != voter);
-        let lost_voters = others
-            .filter_map(|member| Some((member.key, *member.addresses.first()?)))
-            .collect();
-        Ok(Recovery {
-            cluster,
-            epoch,
-            last,
-            kept_until,
-            voter,
-            addresses,
-            lost_voters,
-            new_ca: None,
-        })
-    }
-
     /// Whether the control plane works, but this voter's copy of the region `global` has had no
     /// leader for long. Other voters may have lost theirs. Only a recovery of the cluster continues
     /// the region then.
@@ -128,7 +61,9 @@ impl Machine {
     /// [`MachineInput::Recover`](crate::machine::MachineInput::Recover), unless the operator
     /// insists.
     pub fn would_leave_working_cluster(&self, recovery: &Recovery) -> bool {
-        if recovery.voter == self.keys.public() || !self.is_next_generation(recovery) {
+        if recovery.voter == self.keys.public()
+            || !is_next_generation(recovery, self.identity.as_ref())
+        {
             return false;
         }
         // After its start, a node is not degraded for some seconds, even without any leader.
@@ -152,13 +87,6 @@ impl Machine {
         hears_leader && !lacks_global
     }
 
-    fn is_next_generation(&self, recovery: &Recovery) -> bool {
-        self.identity.as_ref().is_some_and(|identity| {
-            recovery.cluster == identity.cluster
-                && recovery.epoch.history() > identity.epoch.history()
-        })
-    }
-
     /// Begins a new generation on this voter, or follows the generation of another voter because
     /// the operator of this node says so.
     pub(crate) fn recover(&mut self, request: RequestId, signed: SignedRecovery) {
@@ -166,6 +94,7 @@ impl Machine {
             identity.cluster == signed.recovery.cluster
                 && identity.epoch.history() == signed.recovery.epoch.history()
         });
+        // The operator may retry a command that has already taken effect.
         if is_known {
             return self.effects.reply(request, Reply::Recovered(Ok(())));
         }
@@ -186,42 +115,7 @@ impl Machine {
         request: Option<RequestId>,
         signed: SignedRecovery,
     ) -> Result<(), RecoveryError> {
-        let epoch = signed.recovery.epoch;
-        if self.recovery_plan(epoch.generation.saturating_sub(1), epoch.recovery_number())?
-            != signed.recovery
-        {
-            return Err(RecoveryError::Outdated);
-        }
-        let key = self
-            .event_log
-            .as_ref()
-            .and_then(|log| log.cluster_state().recovery_key());
-        if signed.signature.is_some()
-            && !key.is_some_and(|key| signed.is_signed_by(&key, &*self.keys))
-        {
-            return Err(RecoveryError::WrongKey);
-        }
-        // The new generation would lack the records of `global`.
-        if self
-            .groups
-            .contents()
-            .entry_panic(GLOBAL, &*self.keys)
-            .is_some()
-        {
-            return Err(RecoveryError::GlobalHasStopped);
-        }
-        if self
-            .groups
-            .contents()
-            .stopped_fixed_group(&*self.keys)
-            .is_some()
-        {
-            return Err(RecoveryError::StateMachineHasStopped);
-        }
-        let control = self.control.as_ref().ok_or(RecoveryError::NotAVoter)?;
-        let log = control
-            .log_as_sole_voter(signed, &self.absent_members(), &context!(self))
-            .ok_or(RecoveryError::NotAVoter)?;
+        let log = self.recovery_planner().log_as_sole_voter(signed)?;
         // From now on, this node must not write to the log of the former generation.
         self.control = None;
         self.effects.store(
@@ -233,28 +127,6 @@ impl Machine {
             &mut self.out,
         );
         Ok(())
-    }
-
-    /// The members that do not answer this node. Empty if most do not, because the fault may be on
-    /// this side.
-    fn absent_members(&self) -> BTreeSet<NodeId> {
-        let Some(state) = self.event_log.as_ref().map(EventLog::cluster_state) else {
-            return BTreeSet::new();
-        };
-        let is_lost = |node: &NodeId| state.is_voter(*node);
-        let absent: BTreeSet<NodeId> = self
-            .membership
-            .unreachable()
-            .iter()
-            .copied()
-            .filter(|node| !is_lost(node))
-            .collect();
-        let others = state.members().keys().filter(|node| !is_lost(node)).count();
-        if absent.len() * 2 < others {
-            absent
-        } else {
-            BTreeSet::new()
-        }
     }
 
     /// The new log of the control plane is durable. The node is the only voter from now on.
@@ -352,12 +224,14 @@ impl Machine {
         peer: PublicKey,
         signed: SignedRecovery,
     ) -> Result<(), DropReason> {
+        // A node that has never joined has no generation to leave.
         let Some(identity) = &self.identity else {
             return Ok(());
         };
         if signed.recovery.cluster != identity.cluster {
             return Err(DropReason::OtherCluster);
         }
+        // Many nodes send this notice, so this node may already follow it, or a later one.
         if signed.recovery.epoch.history() <= identity.epoch.history() {
             return Ok(());
         }
@@ -370,7 +244,7 @@ impl Machine {
             // If this node cannot follow now, the other nodes repeat their notice.
             let _later = self.follow_generation(&signed.recovery);
         } else {
-            let host = self.recovered_host(&signed.recovery);
+            let host = recovered_host(&signed.recovery, self.event_log.as_ref());
             self.problems.on_unconfirmed_recovery(host, self.now.time);
             self.out
                 .reports
@@ -382,7 +256,7 @@ impl Machine {
     /// Leaves the former generation. The node keeps its id and its view until it has the state of
     /// the new one.
     fn follow_generation(&mut self, recovery: &Recovery) -> Result<(), RecoveryError> {
-        if !self.is_next_generation(recovery) {
+        if !is_next_generation(recovery, self.identity.as_ref()) {
             return Err(RecoveryError::Outdated);
         }
         // To follow drops the log of `global`, and a stopped replica has nothing to set aside.
@@ -420,7 +294,8 @@ impl Machine {
         // Votes and entries of the former generation mean nothing in the new one, except in
         // regions, which have voters of their own.
         let drop_logs = self.copies.drop_raft_logs(true);
-        self.write_identity(change, vec![drop_logs], AfterWrite::Nothing);
+        self.identity_file()
+            .write(change, vec![drop_logs], AfterWrite::Nothing);
         self.problems.on_new_generation();
         self.forks.on_new_generation();
         self.end_forwarded_joins();
@@ -451,11 +326,8 @@ impl Machine {
             && self.admission.is_unanswered(self.phase, &context!(self))
         {
             let epoch = log.cluster_state().epoch();
-            self.write_identity(
-                |identity| identity.epoch = epoch,
-                Vec::new(),
-                AfterWrite::Nothing,
-            );
+            self.identity_file()
+                .update(|identity| identity.epoch = epoch);
         }
     }
 
@@ -471,82 +343,13 @@ impl Machine {
         }
     }
 
-    /// Remembers an event that was just applied, if an operator caused it. Joins would displace all
-    /// others in a large cluster, and a host whose join is discarded says so itself.
-    pub(crate) fn remember_operator_change(&mut self, index: Index, event: &Event) {
-        if !(is_caused_by_person(event) || self.follows_voter_override(event))
-            || matches!(event, Event::Joined { .. })
-        {
-            return;
-        }
-        // The view is not updated yet, so it still has a member that left.
-        let before = self.views.current().map(|view| &view.cluster_state);
-        let states = [before, self.event_log.as_ref().map(EventLog::cluster_state)];
-        let name_of = |node| {
-            host_name(
-                states
-                    .iter()
-                    .flatten()
-                    .find_map(|state| state.member(node))
-                    .map(|member| &member.name),
-                node,
-            )
-        };
-        let change = OperatorChange::new(index, event, before, &name_of);
-        self.operator_changes.add(change, &mut self.out);
-    }
-
-    /// Whether an event adds or removes a voter as an operator has decided. Only voters know these
-    /// decisions.
-    fn follows_voter_override(&self, event: &Event) -> bool {
-        let decision = match event {
-            Event::VotingStatusChanged {
-                member,
-                status: VotingStatus::Voter,
-            } => (member.node, VoterOverride::Always),
-            Event::VotingStatusChanged {
-                member,
-                status: VotingStatus::None,
-            } => (member.node, VoterOverride::Never),
-            _ => return false,
-        };
-        self.control
-            .as_deref()
-            .and_then(ControlPlane::voter_overrides)
-            .is_some_and(|overrides| overrides.contains(&decision))
-    }
-
     /// Describes everything that this node knows and the new generation does not contain, and what
     /// operators should know about it.
     fn discard_changes(&mut self, recovery: &Recovery) -> (Vec<String>, Option<Problem>) {
-        // The indices of a generation begin far above those of the former one. So this includes
-        // everything that a voter did which was recovered too.
-        let mut changes = self
+        let log = self.event_log.as_ref();
+        let mut discarded = self
             .operator_changes
-            .take_after(recovery.last, &mut self.out);
-        let names = self.names_of_members();
-        for logged in self
-            .event_log
-            .iter()
-            .flat_map(EventLog::recent_events)
-            .filter(|logged| logged.index > recovery.last)
-        {
-            // Nobody has to repeat what the cluster did by itself.
-            if let Some(event) = logged.event().ok().filter(is_caused_by_person)
-                && !logged.is_ephemeral_departure()
-            {
-                let describe = || {
-                    OperatorChange::new(logged.index, &event, None, &|node| {
-                        host_name(names.get(&node), node)
-                    })
-                };
-                changes.entry(logged.index).or_insert_with(describe);
-            }
-        }
-        // A notice has only room for the first ones.
-        let mut changes: Vec<OperatorChange> = changes.into_values().collect();
-        changes.sort_by_key(|change| !change.is_revocation);
-        let mut discarded: Vec<String> = changes.into_iter().map(|change| change.text).collect();
+            .discard_after(recovery.last, log, &mut self.out);
         let time = recovery
             .kept_until
             .get(&GroupId::CONTROL)
@@ -563,63 +366,26 @@ impl Machine {
             &*self.keys,
         ));
         let notice = notice_of_follower(
-            &self.recovered_host(recovery),
+            &recovered_host(recovery, log),
             recovery.epoch,
             &discarded,
             self.now.wall,
         );
         (discarded, notice)
     }
-
-    /// The host that continues the cluster.
-    fn recovered_host(&self, recovery: &Recovery) -> String {
-        let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let name = state
-            .and_then(|state| state.member_by_key(&recovery.voter))
-            .map(|member| &member.name);
-        voter_name(name, recovery.addresses.first())
-    }
-
-    /// The names of the members that this node knows, and of those that left recently.
-    fn names_of_members(&self) -> BTreeMap<NodeId, NodeName> {
-        let events = self
-            .event_log
-            .iter()
-            .flat_map(EventLog::recent_events)
-            .filter_map(|logged| logged.event().ok());
-        let joined = events.filter_map(|event| match event {
-            Event::Joined { member, .. }
-            | Event::VotingStatusChanged { member, .. }
-            | Event::MemberUpdated { member, .. } => Some((member.node, member.name)),
-            _ => None,
-        });
-        let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let members = state.into_iter().flat_map(|state| {
-            state
-                .members()
-                .values()
-                .map(|member| (member.node, member.name.clone()))
-        });
-        joined.chain(members).collect()
-    }
-
-    /// An operator knows what the last recovery discarded.
-    pub(crate) fn end_recovery_notice(&mut self) {
-        if self
-            .identity
-            .as_ref()
-            .is_some_and(|identity| identity.recovery_notice.is_some())
-        {
-            self.write_identity(
-                |identity| identity.recovery_notice = None,
-                Vec::new(),
-                AfterWrite::Nothing,
-            );
-        }
-    }
 }
 
-/// The name of a member in a list of changes.
-fn host_name(name: Option<&NodeName>, node: NodeId) -> String {
-    name.map_or_else(|| format!("a former host ({node})"), ToString::to_string)
+fn is_next_generation(recovery: &Recovery, identity: Option<&Identity>) -> bool {
+    identity.is_some_and(|identity| {
+        recovery.cluster == identity.cluster && recovery.epoch.history() > identity.epoch.history()
+    })
+}
+
+/// The host that continues the cluster.
+fn recovered_host(recovery: &Recovery, log: Option<&EventLog>) -> String {
+    let state = log.map(EventLog::cluster_state);
+    let name = state
+        .and_then(|state| state.member_by_key(&recovery.voter))
+        .map(|member| &member.name);
+    voter_name(name, recovery.addresses.first())
 }

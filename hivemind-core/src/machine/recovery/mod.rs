@@ -7,5 +7,6 @@ mod damaged_logs;
 mod generations;
 pub(crate) mod offline_backup;
 pub(super) mod operator_changes;
+mod planner;
 pub(super) mod recovery_notice;
 pub(super) mod snapshot_version;

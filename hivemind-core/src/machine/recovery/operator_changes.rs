@@ -8,14 +8,18 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use hivemind_membership::context::Outbox;
+use hivemind_membership::control::ControlPlane;
+use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::{MAX_CACHE_ENTRY, Write, operator_change_key};
 use serde::{Deserialize, Serialize};
 
+use super::recovery_notice::is_caused_by_person;
 use crate::cluster_state::ClusterState;
-use crate::ids::{Index, NodeId};
+use crate::ids::{Index, NodeId, NodeName};
 use crate::wire::access::{AdmissionChange, CredentialChange};
 use crate::wire::codec;
-use crate::wire::event::{Event, LeaveReason};
+use crate::wire::command::VoterOverride;
+use crate::wire::event::{Event, LeaveReason, VotingStatus};
 
 /// The number of changes to remember.
 const MAX_CHANGES: usize = 1000;
@@ -95,8 +99,70 @@ impl OperatorChanges {
         OperatorChanges(changes.map(|change| (change.index, change)).collect())
     }
 
+    /// Remembers an event that was just applied, if an operator caused it. `before` is the state of
+    /// the last view, which still has a member that left.
+    pub(crate) fn observe(
+        &mut self,
+        index: Index,
+        event: &Event,
+        before: Option<&ClusterState>,
+        after: Option<&ClusterState>,
+        control: Option<&ControlPlane>,
+        out: &mut Outbox,
+    ) {
+        // Joins would displace all others in a large cluster, and a host whose join is discarded
+        // says so itself.
+        if matches!(event, Event::Joined { .. }) {
+            return;
+        }
+        if is_caused_by_person(event) || follows_voter_override(event, control) {
+            let name_of = |node| {
+                let member = [before, after]
+                    .into_iter()
+                    .flatten()
+                    .find_map(|state| state.member(node));
+                host_name(member.map(|member| &member.name), node)
+            };
+            self.add(OperatorChange::new(index, event, before, &name_of), out);
+        }
+    }
+
+    /// Forgets the changes after the event `last`, and describes them, revocations first.
+    pub(super) fn discard_after(
+        &mut self,
+        last: Index,
+        log: Option<&EventLog>,
+        out: &mut Outbox,
+    ) -> Vec<String> {
+        // The indices of a generation begin far above those of the former one. So this includes
+        // everything that a voter did which was recovered too.
+        let mut changes = self.take_after(last, out);
+        let names = names_of_members(log);
+        for logged in log
+            .into_iter()
+            .flat_map(EventLog::recent_events)
+            .filter(|logged| logged.index > last)
+        {
+            // Nobody has to repeat what the cluster did by itself.
+            if let Some(event) = logged.event().ok().filter(is_caused_by_person)
+                && !logged.is_ephemeral_departure()
+            {
+                let describe = || {
+                    OperatorChange::new(logged.index, &event, None, &|node| {
+                        host_name(names.get(&node), node)
+                    })
+                };
+                changes.entry(logged.index).or_insert_with(describe);
+            }
+        }
+        // A notice has only room for the first ones.
+        let mut changes: Vec<OperatorChange> = changes.into_values().collect();
+        changes.sort_by_key(|change| !change.is_revocation);
+        changes.into_iter().map(|change| change.text).collect()
+    }
+
     /// Adds a change, and forgets the oldest one if there are too many.
-    pub(crate) fn add(&mut self, change: OperatorChange, out: &mut Outbox) {
+    fn add(&mut self, change: OperatorChange, out: &mut Outbox) {
         let mut entries = vec![(
             operator_change_key(change.index.0),
             Some(codec::encode(&change).into()),
@@ -113,11 +179,7 @@ impl OperatorChanges {
     }
 
     /// Removes and returns the changes after the event `last`.
-    pub(crate) fn take_after(
-        &mut self,
-        last: Index,
-        out: &mut Outbox,
-    ) -> BTreeMap<Index, OperatorChange> {
+    fn take_after(&mut self, last: Index, out: &mut Outbox) -> BTreeMap<Index, OperatorChange> {
         let later: BTreeMap<Index, OperatorChange> =
             self.0.extract_if(.., |index, _| *index > last).collect();
         if !later.is_empty() {
@@ -130,6 +192,52 @@ impl OperatorChanges {
         }
         later
     }
+}
+
+/// Whether an event adds or removes a voter as an operator has decided. Only voters know these
+/// decisions.
+fn follows_voter_override(event: &Event, control: Option<&ControlPlane>) -> bool {
+    let decision = match event {
+        Event::VotingStatusChanged {
+            member,
+            status: VotingStatus::Voter,
+        } => (member.node, VoterOverride::Always),
+        Event::VotingStatusChanged {
+            member,
+            status: VotingStatus::None,
+        } => (member.node, VoterOverride::Never),
+        _ => return false,
+    };
+    control
+        .and_then(ControlPlane::voter_overrides)
+        .is_some_and(|overrides| overrides.contains(&decision))
+}
+
+/// The names of the members that this node knows, and of those that left recently.
+fn names_of_members(log: Option<&EventLog>) -> BTreeMap<NodeId, NodeName> {
+    let events = log
+        .into_iter()
+        .flat_map(EventLog::recent_events)
+        .filter_map(|logged| logged.event().ok());
+    let joined = events.filter_map(|event| match event {
+        Event::Joined { member, .. }
+        | Event::VotingStatusChanged { member, .. }
+        | Event::MemberUpdated { member, .. } => Some((member.node, member.name)),
+        _ => None,
+    });
+    let state = log.map(EventLog::cluster_state);
+    let members = state.into_iter().flat_map(|state| {
+        state
+            .members()
+            .values()
+            .map(|member| (member.node, member.name.clone()))
+    });
+    joined.chain(members).collect()
+}
+
+/// The name of a member in a list of changes.
+fn host_name(name: Option<&NodeName>, node: NodeId) -> String {
+    name.map_or_else(|| format!("a former host ({node})"), ToString::to_string)
 }
 
 #[cfg(test)]

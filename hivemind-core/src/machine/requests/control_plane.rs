@@ -1,20 +1,14 @@
-//! Sends proposals and linearizable reads to the control plane, and delivers the outcomes.
+//! Accepts proposals for the control plane, and delivers their outcomes.
 
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
-use hivemind_membership::protocol::frame::Channel;
-use hivemind_membership::protocol::message::GroupMessage;
 
-use crate::ids::{GroupId, Index, NodeId, Position, ProposalId, PublicKey, RequestId};
+use crate::ids::{GroupId, ProposalId, PublicKey, RequestId};
 use crate::machine::{Machine, Phase, Reply};
-use crate::node_message::{ControlGroupMessage, NodeMessage};
-use crate::raft::client::{Attempts, DueRequest, GroupClient, ProposalStatus, RequestTarget};
+use crate::raft::client::{Attempts, GroupClient, ProposalStatus};
 use crate::role::RoleEvent;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
-
-/// The id of the linearizable read that proves a fork.
-const FORK_READ: RequestId = RequestId(u64::MAX - 1);
 
 /// Where a proposal comes from. Its outcome goes there.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,72 +108,7 @@ impl Machine {
         if announces_restart {
             self.admission.on_restart_proposed();
         }
-        self.send_requests();
-    }
-
-    /// Sends the requests that are due through this node's own control plane, or to a voter. A
-    /// voter that does not reach the leader sends them to another voter too.
-    pub(crate) fn send_requests(&mut self) {
-        loop {
-            let own = self.node();
-            let settings = &self.settings.control;
-            let now = self.now.time;
-            let own_voter = self
-                .control
-                .as_deref()
-                .filter(|control| control.is_voter_or_learner());
-            let log = self.event_log.as_ref();
-            let unreachable = self.membership.unreachable();
-            let voters = |is_unanswered| {
-                let voters: Vec<NodeId> = log?
-                    .cluster_state()
-                    .voters()
-                    .filter(|voter| *voter != own)
-                    .collect();
-                if own_voter.is_some_and(|control| {
-                    voters.is_empty() || !(is_unanswered || control.is_cut_off(now, settings))
-                }) {
-                    return None;
-                }
-                let reachable: Vec<NodeId> = voters
-                    .iter()
-                    .copied()
-                    .filter(|voter| !unreachable.contains(voter))
-                    .collect();
-                Some(if reachable.is_empty() {
-                    voters
-                } else {
-                    reachable
-                })
-            };
-            let Some((target, request)) = self.requests.next_request(voters, &mut context!(self))
-            else {
-                return;
-            };
-            match (target, request, &mut self.control) {
-                (RequestTarget::OwnVoter, DueRequest::Propose(proposal), Some(control)) => {
-                    control.propose_operation(proposal, &mut context!(self))
-                }
-                (RequestTarget::OwnVoter, DueRequest::Read(id), Some(control)) => {
-                    control.read_index(id, &mut context!(self))
-                }
-                (RequestTarget::OwnVoter, _, None) => {}
-                (RequestTarget::Voter(voter), DueRequest::Propose(proposal), _) => {
-                    context!(self).transmit(
-                        voter,
-                        Channel::Ordered,
-                        NodeMessage::Control(GroupMessage::Forward(proposal)),
-                    );
-                }
-                (RequestTarget::Voter(voter), DueRequest::Read(id), _) => {
-                    context!(self).transmit(
-                        voter,
-                        Channel::Ordered,
-                        NodeMessage::Control(ControlGroupMessage::ReadIndex { id }),
-                    );
-                }
-            }
-        }
+        self.control_requests().send_due();
     }
 
     /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
@@ -273,44 +202,6 @@ impl Machine {
         }
     }
 
-    /// Handles the index that the view must reach before a read is answered. `None` if the control
-    /// plane cannot tell now.
-    pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>) {
-        let must_give_up = self.condition_monitor.condition().degraded;
-        if let Some(request) =
-            self.requests
-                .on_read_index(id, index, must_give_up, &mut context!(self))
-        {
-            self.finish_read(request, None);
-        } else if let Some((&FORK_READ, index)) = self.requests.confirmed_read(id) {
-            self.forks.on_read_index(index);
-        }
-    }
-
-    /// Passes the result of a linearizable read to its origin. Without a position, it has failed.
-    pub(crate) fn finish_read(&mut self, request: RequestId, position: Option<Position>) {
-        if request == FORK_READ {
-            let confirmed = position.and(self.event_log.as_ref());
-            return self.forks.finish_read(confirmed, &mut context!(self));
-        }
-        let reply = position.map_or(Reply::NotReadable, |position| Reply::Readable { position });
-        self.effects.reply(request, reply);
-    }
-
-    /// Continues the proof of a fork, which needs such a read.
-    pub(crate) fn check_forks(&mut self) {
-        let (Some(log), Some(control)) = (&self.event_log, &self.control) else {
-            return;
-        };
-        if let Some(state) = control.cluster_state() {
-            self.forks.compare(log, state.position(), self.now.time);
-        }
-        if self.forks.tick(log, &mut context!(self)) {
-            self.requests.read(FORK_READ, &mut context!(self));
-            self.send_requests();
-        }
-    }
-
     /// Gives up requests whose deadline has passed, and repeats others that are due.
     pub(crate) fn expire_requests(&mut self) {
         let (proposals, reads) = self.requests.take_expired(self.now.time);
@@ -327,9 +218,9 @@ impl Machine {
             self.deliver_outcome(pending.tag.origin, outcome);
         }
         for request in reads {
-            self.finish_read(request, None);
+            self.control_requests().finish_read(request, None);
         }
         self.admission.expire_grants(self.now.time);
-        self.send_requests();
+        self.control_requests().send_due();
     }
 }

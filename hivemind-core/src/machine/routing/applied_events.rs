@@ -22,7 +22,14 @@ impl Machine {
         let is_departure = matches!(event, Event::Left { .. } | Event::AbsentHostEvicted { .. })
             && logged.is_ephemeral_departure();
         if !is_departure {
-            self.remember_operator_change(position.index, &event);
+            self.operator_changes.observe(
+                position.index,
+                &event,
+                self.views.current().map(|view| &view.cluster_state),
+                self.event_log.as_ref().map(|log| log.cluster_state()),
+                self.control.as_deref(),
+                &mut self.out,
+            );
         }
         self.dispatch_event(own, &event);
         if let Some(log) = &self.event_log {
@@ -160,7 +167,12 @@ impl Machine {
                     identity.epoch.number = *number;
                 }
             }
-            Event::RecoveryKeyReplaced { .. } => self.store_recovery_key(),
+            Event::RecoveryKeyReplaced { .. } => {
+                // A later event that is already applied may have replaced the key again.
+                let state = self.event_log.as_ref().map(|log| log.cluster_state());
+                let key = state.and_then(|state| state.recovery_key());
+                self.identity_file().store_recovery_key(key);
+            }
             Event::RegionChanged {
                 group,
                 region,
@@ -180,7 +192,7 @@ impl Machine {
                 self.views.changed.members.extend(members.iter().copied());
                 self.copies.on_region_deleted(*group, name);
             }
-            Event::RecoveryAcknowledged => self.end_recovery_notice(),
+            Event::RecoveryAcknowledged => self.identity_file().end_recovery_notice(),
             Event::CredentialsChanged(_)
             | Event::GrantsSwitched { .. }
             | Event::FeatureEnabled { .. }

@@ -1,60 +1,69 @@
 //! Carries the backup of a region between two drivers. A host of a ship has a connection only to
 //! its home voter, which passes it on.
 
-use hivemind_membership::context::DropReason;
+use hivemind_membership::context::{Context, DropReason};
 use hivemind_membership::protocol::frame::Channel;
 
+use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
-use crate::machine::Machine;
 use crate::node_message::NodeMessage;
 use crate::node_message::backup::{BackupMessage, BackupTransfer};
+use crate::view::View;
 use crate::wire::feature::V0_1_3;
 
-impl Machine {
-    pub(crate) fn send_backup(&mut self, message: BackupMessage) {
-        let Some(view) = self
-            .views
-            .current()
-            .filter(|view| view.cluster_state.has_feature(V0_1_3))
-        else {
+/// Sends, checks and forwards the messages of backups.
+#[derive(Debug, Default)]
+pub(crate) struct BackupRelay {
+    /// What the current frame has for the driver.
+    received: Option<BackupMessage>,
+}
+
+impl BackupRelay {
+    pub(crate) fn take_received(&mut self) -> Option<BackupMessage> {
+        self.received.take()
+    }
+
+    /// Sends a message of the driver.
+    pub(crate) fn send(message: BackupMessage, view: &View, ctx: &mut Context<'_>) {
+        // Older versions cannot decode the message.
+        if !view.cluster_state.has_feature(V0_1_3) {
             return;
-        };
+        }
         let home_voter = view
             .home_voter_of(message.transfer.host)
             .filter(|voter| *voter != view.node);
-        self.transmit_backup(home_voter.unwrap_or(message.recipient()), message);
+        Self::transmit(home_voter.unwrap_or(message.recipient()), message, ctx);
     }
 
     /// Only a voter of the cluster gets a backup, because it may read all records anyway. A host
     /// answers only for itself.
-    pub(super) fn dispatch_backup(
+    pub(super) fn handle_message(
         &mut self,
         from: NodeId,
         message: BackupMessage,
+        state: &ClusterState,
+        ctx: &mut Context<'_>,
     ) -> Result<(), DropReason> {
-        let Some(state) = self.event_log.as_ref().map(|log| log.cluster_state()) else {
-            return Ok(());
-        };
         let BackupTransfer { voter, host, .. } = message.transfer;
         let may_send = state.is_voter(from) || (from == host && !message.is_request());
         if !may_send || !state.is_voter(voter) {
             return Err(DropReason::Invalid("a backup that no voter has asked for"));
         }
-        if message.recipient() == self.node() {
-            self.received_backup = Some(message);
-        } else if state.is_voter(self.node()) {
-            self.transmit_backup(message.recipient(), message);
+        if message.recipient() == ctx.node {
+            self.received = Some(message);
+        } else if state.is_voter(ctx.node) {
+            Self::transmit(message.recipient(), message, ctx);
         }
         Ok(())
     }
 
     /// All answers take one channel, so an empty chunk never overtakes a large one.
-    fn transmit_backup(&mut self, to: NodeId, message: BackupMessage) {
+    fn transmit(to: NodeId, message: BackupMessage, ctx: &mut Context<'_>) {
         let channel = if message.is_request() {
             Channel::Ordered
         } else {
             Channel::Bulk
         };
-        context!(self).transmit(to, channel, NodeMessage::Backup(message));
+        ctx.transmit(to, channel, NodeMessage::Backup(message));
     }
 }

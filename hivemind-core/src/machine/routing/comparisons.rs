@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_membership::context::DropReason;
+use hivemind_membership::context::{Context, DropReason};
+use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 
 use crate::cluster_state::ClusterState;
+use crate::groups::Groups;
 use crate::ids::{GroupId, NodeId};
 use crate::machine::Machine;
+use crate::machine::requests::voter_survey::Surveys;
 use crate::node_message::comparison::{
     ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice,
 };
@@ -27,9 +30,17 @@ pub(crate) struct LogScrubs {
 /// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the
 /// group is not compared.
 pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
+    status_of(group, machine.control.as_deref(), &machine.groups)
+}
+
+fn status_of(
+    group: GroupId,
+    control: Option<&ControlPlane>,
+    groups: &Groups,
+) -> Option<ComparisonStatus> {
     match group {
-        GroupId::CONTROL => machine.control.as_ref()?.comparison_status(),
-        _ => machine.groups.overview().comparison(group).cloned(),
+        GroupId::CONTROL => control?.comparison_status(),
+        _ => groups.overview().comparison(group).cloned(),
     }
 }
 
@@ -82,30 +93,58 @@ fn hosts_of(group: GroupId, state: &ClusterState) -> BTreeSet<NodeId> {
 }
 
 impl Machine {
+    pub(crate) fn comparison_router(&mut self) -> ComparisonRouter<'_> {
+        ComparisonRouter {
+            ctx: context!(self),
+            has_damaged_logs: self.problems.has_damaged_logs,
+            state: self.event_log.as_ref().map(EventLog::cluster_state),
+            control: self.control.as_deref_mut(),
+            groups: &mut self.groups,
+            surveys: &mut self.surveys,
+            log_scrubs: &mut self.log_scrubs,
+        }
+    }
+}
+
+/// The Raft groups whose replicas are compared, and the surveys that collect the results.
+pub(crate) struct ComparisonRouter<'a> {
+    ctx: Context<'a>,
+    has_damaged_logs: bool,
+    state: Option<&'a ClusterState>,
+    control: Option<&'a mut ControlPlane>,
+    groups: &'a mut Groups,
+    surveys: &'a mut Surveys,
+    log_scrubs: &'a mut LogScrubs,
+}
+
+impl ComparisonRouter<'_> {
     /// See [`MachineInput::CompareCopies`](crate::machine::MachineInput::CompareCopies).
-    pub(crate) fn request_comparison(&mut self, group: GroupId, trusted: Option<CopyChoice>) {
-        let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        let Some(state) = state.filter(|state| state.has_feature(feature::V0_1_3)) else {
+    pub(crate) fn request(&mut self, group: GroupId, trusted: Option<CopyChoice>) {
+        // Older versions cannot decode the request.
+        let Some(state) = self
+            .state
+            .filter(|state| state.has_feature(feature::V0_1_3))
+        else {
             return;
         };
         for host in hosts_of(group, state) {
-            ComparisonMessage::Request { trusted }.send(group, host, &mut context!(self));
+            ComparisonMessage::Request { trusted }.send(group, host, &mut self.ctx);
         }
     }
 
-    fn may_request_comparison(&self, node: NodeId, group: GroupId) -> bool {
-        let state = self.event_log.as_ref().map(EventLog::cluster_state);
-        state.is_some_and(|state| state.is_voter(node) || hosts_of(group, state).contains(&node))
+    fn may_request(&self, node: NodeId, group: GroupId) -> bool {
+        self.state
+            .is_some_and(|state| state.is_voter(node) || hosts_of(group, state).contains(&node))
     }
 
-    pub(super) fn dispatch_comparison(
+    pub(super) fn handle_message(
         &mut self,
         from: NodeId,
         group: GroupId,
         message: ComparisonMessage,
     ) -> Result<(), DropReason> {
         if let ComparisonMessage::Request { .. } = message {
-            if !self.may_request_comparison(from, group) {
+            if !self.may_request(from, group) {
                 return Err(DropReason::Invalid(
                     "a request to compare copies from a node that is not a voter",
                 ));
@@ -115,14 +154,14 @@ impl Machine {
         match message {
             // The machine answers, because the worker of a replica may be busy.
             ComparisonMessage::StatusWanted { survey } => {
-                if let Some(mut status) = comparison(self, group) {
+                if let Some(mut status) = status_of(group, self.control.as_deref(), self.groups) {
                     status.is_checking |= self.log_scrubs.finished < self.log_scrubs.requested;
-                    status.is_damaged |= self.problems.has_damaged_logs;
+                    status.is_damaged |= self.has_damaged_logs;
                     ComparisonMessage::Status {
                         survey,
                         status: Box::new(status),
                     }
-                    .send(group, from, &mut context!(self));
+                    .send(group, from, &mut self.ctx);
                 }
             }
             ComparisonMessage::Status { survey, status } => {
@@ -130,7 +169,7 @@ impl Machine {
             }
             message if group == GroupId::CONTROL => {
                 if let Some(control) = &mut self.control {
-                    control.handle_comparison(from, message, &mut context!(self));
+                    control.handle_comparison(from, message, &mut self.ctx);
                 }
             }
             message => self.groups.handle_comparison(from, group, message),

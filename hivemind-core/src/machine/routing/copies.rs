@@ -209,10 +209,12 @@ impl Machine {
             Ok(logs) => logs,
             Err(error) => return self.groups.set_unreadable(error),
         };
-        let control = match self.control {
-            None => ControlPart::None,
-            Some(_) if self.comes_from_old_version() => ControlPart::FromOldVersion,
-            Some(_) => ControlPart::Running,
+        let control = if self.control.is_none() {
+            ControlPart::None
+        } else if self.legacy_groups().comes_from_old_version() {
+            ControlPart::FromOldVersion
+        } else {
+            ControlPart::Running
         };
         self.with_copies(|copies, host| copies.on_logs_reopened(logs, control, host));
         self.check_problems();

@@ -1,9 +1,4 @@
-//! Changes the identity on disk, and continues when writes are durable.
-//!
-//! The process may crash between any two writes. Each list of writes is therefore in an order from
-//! which the node can recover.
-
-use hivemind_membership::storage::{Identity, Write};
+//! Continues when writes are durable.
 
 use crate::ids::WriteId;
 use crate::machine::effect_queue::AfterWrite;
@@ -62,22 +57,5 @@ impl Machine {
                 self.with_copies(|copies, host| copies.on_log_replaced(replacement, host))
             }
         }
-    }
-
-    /// Changes the identity and writes it, followed by `more`.
-    pub(crate) fn write_identity(
-        &mut self,
-        change: impl FnOnce(&mut Identity),
-        more: Vec<Write>,
-        then: AfterWrite,
-    ) {
-        let Some(identity) = &mut self.identity else {
-            debug_assert!(false, "the node has no identity yet");
-            return;
-        };
-        change(identity);
-        let mut writes = vec![Write::Identity(identity.clone())];
-        writes.extend(more);
-        self.effects.store(writes, then, &mut self.out);
     }
 }

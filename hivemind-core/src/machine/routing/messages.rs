@@ -101,9 +101,20 @@ impl Machine {
                 return self.dispatch_to_group(from, group, Incoming::Interest(interest));
             }
             NodeMessage::Comparison { group, message } => {
-                return self.dispatch_comparison(from, group, message);
+                return self
+                    .comparison_router()
+                    .handle_message(from, group, message);
             }
-            NodeMessage::Backup(message) => return self.dispatch_backup(from, message),
+            NodeMessage::Backup(message) => {
+                if let Some(log) = &self.event_log {
+                    self.backups.handle_message(
+                        from,
+                        message,
+                        log.cluster_state(),
+                        &mut context!(self),
+                    )?;
+                }
+            }
             NodeMessage::Clock(message) => {
                 self.steady_clock
                     .handle_message(from, message, &mut context!(self))
@@ -120,7 +131,7 @@ impl Machine {
                 return self.problem_exchange().handle_message(from, message);
             }
             NodeMessage::Suspects(list) => self.failure_detection().handle_suspect_list(from, list),
-            NodeMessage::Runs(message) => return self.handle_runs_message(from, message),
+            NodeMessage::Runs(message) => return self.run_router().handle_message(from, message),
             NodeMessage::Admission(_) | NodeMessage::Fork(_) => {
                 debug_assert!(false, "these messages are handled before")
             }
@@ -206,7 +217,7 @@ impl Machine {
                 id,
                 index,
                 raft_index: _,
-            } if is_for_client(id) => self.on_read_index(id, index),
+            } if is_for_client(id) => self.control_requests().on_read_index(id, index),
             message => {
                 if let Some(control) = &mut self.control {
                     control.handle_group_message(from, message, &mut context!(self));

@@ -1,8 +1,9 @@
 //! Passes messages, events, outputs and finished writes to the subsystems that need them.
 
 mod applied_events;
-mod backups;
+pub(super) mod backups;
 pub(crate) mod comparisons;
+mod control_requests;
 mod copies;
 mod durable_writes;
 mod failure_detection;

@@ -40,7 +40,7 @@ impl Machine {
             self.update_roles();
         }
         self.update_view();
-        self.observe_runs();
+        self.run_router().observe();
         if let Some(view) = self.views.current() {
             self.groups
                 .regions_mut()
@@ -54,7 +54,7 @@ impl Machine {
         // combine the cluster state after the later one with the configs after the earlier one.
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for request in self.requests.take_readable(position.index) {
-                self.finish_read(request, Some(position));
+                self.control_requests().finish_read(request, Some(position));
             }
         }
         self.effects.store_outbox(&mut self.out);
@@ -255,7 +255,9 @@ impl Machine {
                 tail,
             } => self.on_snapshot_installed(*cluster_state, tail),
             ControlPlaneOutput::Outcome { id, outcome } => self.on_outcome(id, outcome),
-            ControlPlaneOutput::ReadIndex { id, index } => self.on_read_index(id, index),
+            ControlPlaneOutput::ReadIndex { id, index } => {
+                self.control_requests().on_read_index(id, index)
+            }
             ControlPlaneOutput::LeaderHeartbeat(heartbeat) => {
                 // A quorum follows this node, so it is still a member.
                 self.admission.confirm_membership();
@@ -266,7 +268,7 @@ impl Machine {
                 self.update_condition();
                 if leader.is_some() {
                     self.requests.on_leader_elected(self.now.time);
-                    self.send_requests();
+                    self.control_requests().send_due();
                 }
             }
             ControlPlaneOutput::Probe { suspect } => {
@@ -404,7 +406,7 @@ impl Machine {
                 write,
             } => match reserve.filter(|_| self.identity.is_some()) {
                 Some(reserved) => {
-                    self.write_identity(
+                    self.identity_file().write(
                         |identity| identity.reserved_seq = reserved,
                         vec![write],
                         AfterWrite::OwnConfig(version),
