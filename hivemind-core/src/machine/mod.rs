@@ -694,7 +694,7 @@ impl Machine {
             }
             Timer::CheckCondition { round } => {
                 self.review_leadership();
-                self.update_condition();
+                self.condition_updater().update();
                 self.check_problems();
                 self.continue_condition_checks(round);
             }
@@ -755,7 +755,7 @@ impl Machine {
                     _ => self.configs.handle_compare_timer(round, &cluster, &mut ctx),
                 }
             }
-            Timer::Roles => self.update_roles(),
+            Timer::Roles => self.view_publisher().update_roles(),
             Timer::RunSteps => self.dispatch_runs(),
             Timer::RunReports => self.runs.relay.flush(&mut context!(self)),
             Timer::RunQuestion { number } => self.run_router().expire_request(number),

@@ -84,7 +84,7 @@ impl Machine {
         self.observe_header(sender, verdict, &frame);
         let handled = self.carry_out(verdict, peer, source, frame);
         if matches!(sender, Sender::Member | Sender::Outdated) {
-            self.check_caught_up(header.index);
+            self.condition_updater().check_caught_up(header.index);
         }
         handled
     }
@@ -126,7 +126,8 @@ impl Machine {
         {
             self.admission.on_voter_frame();
         }
-        self.on_leader_heartbeat(header.leader_heartbeat, Some(from));
+        self.condition_updater()
+            .on_leader_heartbeat(header.leader_heartbeat, Some(from));
         let pong = match message {
             NodeMessage::Membership(MembershipMessage::Pong { token }) => Some(*token),
             _ => None,

@@ -4,7 +4,7 @@ use hivemind_membership::control::{ControlPlane, needs_operator};
 use hivemind_membership::events::EventLog;
 
 use crate::machine::Machine;
-use crate::wire::feature::{self, FeatureName, FeatureProgress};
+use crate::wire::feature::{FeatureName, FeatureProgress};
 
 impl Machine {
     /// How far a feature is from being enabled automatically. `None` unless this node is a voter or

@@ -31,14 +31,14 @@ impl Machine {
         self.admission
             .handle_check_timer(&own_membership!(self), &mut context!(self));
         if self.phase == Phase::Member {
-            if !self.has_own_proposal() {
+            if !self.requests.has_own_proposal() {
                 for command in self.copies.due_reports(&self.host_view()) {
                     self.propose(command, ProposalOrigin::Node);
                 }
             }
             self.with_copies(RegionCopies::continue_moves);
             self.with_copies(RegionCopies::review_copies);
-            let is_pending = self.has_own_proposal();
+            let is_pending = self.requests.has_own_proposal();
             for command in
                 self.admission
                     .repeat_return(is_pending, &own_membership!(self), &context!(self))

@@ -9,15 +9,14 @@ use hivemind_membership::context::links::{ship_keepalive_interval, voters_for_sh
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
-use hivemind_membership::protocol::frame::{Header, LeaderHeartbeat};
+use hivemind_membership::protocol::frame::Header;
 use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_membership::storage::Identity;
 
 use crate::cluster_state::ClusterState;
 use crate::copies::RegionCopies;
-use crate::ids::{GroupId, Index, NodeId, PublicKey};
+use crate::ids::{GroupId, NodeId, PublicKey};
 use crate::machine::effect_queue::AfterWrite;
-use crate::machine::health::leader_heartbeat::HeartbeatSource;
 use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{HaltReason, Machine, Phase, cluster_context, cluster_state_cache};
 use crate::node_message::NodeMessage;
@@ -53,18 +52,17 @@ impl Machine {
             }
             Some(AdmissionOutput::Resume) => {
                 self.condition_monitor.catches_up_to = Some(header.index);
-                self.check_caught_up(header.index);
+                self.condition_updater().check_caught_up(header.index);
                 self.become_member();
             }
             Some(AdmissionOutput::Resync) => self.start_resync(),
-            Some(AdmissionOutput::Install(snapshot))
-                if self.can_skip_to(&snapshot.cluster_state) =>
-            {
-                self.skip_to(*snapshot)
-            }
             Some(AdmissionOutput::Install(snapshot)) => {
-                self.install_snapshot(*snapshot);
-                self.become_member();
+                if self.ship_router().can_skip_to(&snapshot.cluster_state) {
+                    self.skip_to(*snapshot);
+                } else {
+                    self.install_snapshot(*snapshot);
+                    self.become_member();
+                }
             }
             Some(AdmissionOutput::Left) => self.halt_as_left(),
             Some(AdmissionOutput::Rejoin) => self.rejoin(),
@@ -212,7 +210,7 @@ impl Machine {
         while let Some(output) = self.configs.poll_output() {
             self.route_configs_output(output);
         }
-        self.update_view();
+        self.view_publisher().update_view();
         self.notify_roles(None, RoleEvent::Member);
         // The node may have missed the event that made it a learner or voter, because a snapshot or
         // a crash came between.
@@ -409,72 +407,11 @@ impl Machine {
             self.out
                 .reports
                 .push_back(Report::Phase(format!("{phase:?}")));
-            self.update_condition();
+            self.condition_updater().update();
         }
         if phase != Phase::Member {
             self.admission
                 .start_request(&own_membership!(self), &mut context!(self));
-        }
-    }
-
-    /// Updates the condition of the view.
-    pub(crate) fn update_condition(&mut self) {
-        let settings = &self.settings.control;
-        let incomplete = !self.completeness.is_complete();
-        self.views.changed.condition |= self.condition_monitor.update(
-            self.phase,
-            incomplete,
-            self.control.as_deref(),
-            settings,
-            self.now.time,
-        );
-    }
-
-    /// Ends the staleness after a restart if this node has the events that it lacked, or all that a
-    /// peer has. The second rule keeps a false position from making it stale for ever.
-    pub(crate) fn check_caught_up(&mut self, peer: Index) {
-        let has_events = |last: &mut Index| {
-            self.event_log
-                .as_ref()
-                .is_some_and(|log| log.position().index >= peer.min(*last))
-        };
-        if self
-            .condition_monitor
-            .catches_up_to
-            .take_if(has_events)
-            .is_some()
-        {
-            self.update_condition();
-        }
-    }
-
-    /// Handles a leader heartbeat from a frame of `from`, or from the control plane of this node if
-    /// `from` is `None`.
-    pub(crate) fn on_leader_heartbeat(&mut self, heartbeat: LeaderHeartbeat, from: Option<NodeId>) {
-        let is_voter = |node| {
-            self.event_log
-                .as_ref()
-                .is_some_and(|log| log.cluster_state().is_voter(node))
-        };
-        let source = if from.is_none_or(is_voter) {
-            HeartbeatSource::Voter
-        } else {
-            HeartbeatSource::Other
-        };
-        if source == HeartbeatSource::Other
-            && self
-                .control
-                .as_deref()
-                .is_some_and(ControlPlane::is_voter_or_learner)
-        {
-            return;
-        }
-        let interval = self.settings.control.leader_heartbeat_interval;
-        if self
-            .condition_monitor
-            .on_heartbeat(heartbeat, source, interval, self.now.time)
-        {
-            self.update_condition();
         }
     }
 }

@@ -33,6 +33,13 @@ pub(crate) struct ProposalTag {
 
 pub(crate) type ControlClient = GroupClient<ControlOperation, ProposalTag>;
 
+impl ControlClient {
+    /// Whether a proposal of the machine itself waits for its outcome.
+    pub(crate) fn has_own_proposal(&self) -> bool {
+        self.tags().any(|tag| tag.origin == ProposalOrigin::Node)
+    }
+}
+
 impl Machine {
     /// Whether a group has the voters of the control plane, and this node hears no leader of
     /// either.
@@ -52,13 +59,6 @@ impl Machine {
                 .is_some_and(|time| time < self.settings.control.voter_degraded_after)
         };
         self.condition_monitor.condition().degraded && has_same_voters() && !hears_leader()
-    }
-
-    /// Whether a proposal of the machine itself waits for its outcome.
-    pub(crate) fn has_own_proposal(&self) -> bool {
-        self.requests
-            .tags()
-            .any(|tag| tag.origin == ProposalOrigin::Node)
     }
 
     /// Sends a command to the leader.

@@ -122,7 +122,7 @@ impl Machine {
             NodeMessage::Handover { group, message } => {
                 self.with_copies(|copies, host| copies.handle_handover(from, group, message, host))
             }
-            NodeMessage::Ship(message) => return self.handle_ship_message(from, message),
+            NodeMessage::Ship(message) => return self.ship_router().handle_message(from, message),
             NodeMessage::Site(message) => return self.handle_site_message(from, message),
             NodeMessage::Problems(message) => {
                 return self.problem_exchange().handle_message(from, message.into());

@@ -3,6 +3,7 @@
 mod applied_events;
 pub(super) mod backups;
 pub(crate) mod comparisons;
+mod condition;
 mod control_requests;
 mod copies;
 mod durable_writes;

@@ -36,10 +36,10 @@ impl Machine {
         // A node that says that it is ready must answer, so the roles get this view without any
         // delay.
         if self.source_tracker().update_completeness() {
-            self.update_condition();
-            self.update_roles();
+            self.condition_updater().update();
+            self.view_publisher().update_roles();
         }
-        self.update_view();
+        self.view_publisher().update_view();
         self.run_router().observe();
         if let Some(view) = self.views.current() {
             self.groups
@@ -114,35 +114,6 @@ impl Machine {
             }
         }
         progress || self.source_tracker().sync_hosts_of_missed_events()
-    }
-
-    /// Creates a new view if anything changed, and schedules an update of the roles.
-    pub(crate) fn update_view(&mut self) {
-        let Some(log) = self
-            .event_log
-            .as_ref()
-            .filter(|_| !self.views.changed.is_empty())
-        else {
-            return;
-        };
-        let node = self
-            .identity
-            .as_ref()
-            .map_or(NodeId::NONE, |identity| identity.node);
-        let cluster = cluster_context(log, &self.membership);
-        let (view, changed) = self.views.build(
-            node,
-            &cluster,
-            &self.configs,
-            self.condition_monitor.condition(),
-            &self.settings,
-        );
-        if self.roles.add_changes(changed.clone()) {
-            let interval = self.settings.role_update_delay;
-            let due = self.roles.next_update(self.now.time, interval);
-            self.timers.set(due, Timer::Roles);
-        }
-        self.effects.push(Effect::View { view, changed });
     }
 
     fn route_groups_output(&mut self, output: GroupsOutput) {
@@ -261,11 +232,12 @@ impl Machine {
             ControlPlaneOutput::LeaderHeartbeat(heartbeat) => {
                 // A quorum follows this node, so it is still a member.
                 self.admission.confirm_membership();
-                self.on_leader_heartbeat(heartbeat, None);
+                self.condition_updater()
+                    .on_leader_heartbeat(heartbeat, None);
             }
             ControlPlaneOutput::LeaderChanged { leader, term: _ } => {
                 self.log_control_leadership();
-                self.update_condition();
+                self.condition_updater().update();
                 if leader.is_some() {
                     self.requests.on_leader_elected(self.now.time);
                     self.control_requests().send_due();
@@ -278,7 +250,7 @@ impl Machine {
                 }
             }
             // The control plane keeps its log, because it must remember its vote.
-            ControlPlaneOutput::RemovedFromGroup => self.update_condition(),
+            ControlPlaneOutput::RemovedFromGroup => self.condition_updater().update(),
             ControlPlaneOutput::EntriesForgotten => self.abandon_forgetful_identity(),
             ControlPlaneOutput::OtherHistory => self.abandon_other_history(),
             ControlPlaneOutput::UnknownData(data) => self.halt(HaltReason::UnknownData(data)),
@@ -398,7 +370,7 @@ impl Machine {
             }
             ConfigsOutput::InitialSync { complete: false } => {
                 self.source_tracker().await_sources();
-                self.update_condition();
+                self.condition_updater().update();
             }
             ConfigsOutput::Persist {
                 version,

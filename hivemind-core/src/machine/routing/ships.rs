@@ -1,10 +1,14 @@
 //! Tells configs, events and the uplink what a host of a ship uses of other sites.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use hivemind_membership::context::DropReason;
-use hivemind_membership::events::EventPace;
+use hivemind_membership::configs::Configs;
+use hivemind_membership::context::{Context, DropReason};
+use hivemind_membership::events::{EventLog, EventPace};
 use hivemind_membership::protocol::message::ClusterSnapshot;
+use hivemind_membership::sites::Sites;
+use hivemind_membership::swim::Membership;
 use hivemind_types::internal::UsedPart;
 
 use crate::cluster_state::ClusterState;
@@ -23,78 +27,21 @@ pub fn set_used_parts(machine: &mut Machine, rule: UsedPart, services: Option<BT
 }
 
 impl Machine {
-    pub(super) fn handle_ship_message(
-        &mut self,
-        from: NodeId,
-        message: ShipMessage,
-    ) -> Result<(), DropReason> {
-        let Some(log) = &self.event_log else {
-            return Ok(());
-        };
-        let cluster = cluster_context(log, &self.membership);
-        match message {
-            ShipMessage::Uses { index, members } => self.sites.handle_uses(from, index, members),
-            ShipMessage::Follow(follow) => {
-                self.configs
-                    .handle_follow(from, follow, cluster.state, &mut context!(self))?
-            }
-            ShipMessage::Differences(answer) => {
-                self.configs
-                    .handle_differences(from, answer, &cluster, &mut context!(self))
-            }
-            ShipMessage::Following(interest) => {
-                self.configs
-                    .handle_following(from, &interest, cluster.state, &context!(self))
-            }
-        }
-        Ok(())
-    }
-
-    pub(super) fn update_ship_use(&mut self) {
-        let own = self.node();
-        let Some((log, view)) = self.event_log.as_mut().zip(self.views.current()) else {
-            return;
-        };
-        let state = log.cluster_state();
-        if !state.is_aboard(own) {
-            return log.set_pace(EventPace::AtOnce);
-        }
-        let mut pace = EventPace::InTurn;
-        let mut members = None;
-        if self.configs.is_limited(own, state) {
-            self.configs.set_wanted_hosts(wanted_hosts(view));
-            members = Some(
-                used_members(view, self.configs.ship_source())
-                    .into_iter()
-                    .collect(),
-            );
-        }
-        if state.has_feature(V0_1_3) {
-            if members.is_some() {
-                pace = EventPace::Deferred;
-            }
-            self.sites.report_use(members, state, &mut context!(self));
-        }
-        log.set_pace(pace);
-        // After a restart, readers wait until this node has caught up.
-        if self.configs.take_need_for_events() || self.condition_monitor.condition().stale {
-            log.catch_up(&mut context!(self));
+    pub(crate) fn ship_router(&mut self) -> ShipRouter<'_> {
+        ShipRouter {
+            ctx: context!(self),
+            phase: self.phase,
+            is_stale: self.condition_monitor.condition().stale,
+            view: self.views.current().map(Arc::as_ref),
+            membership: &self.membership,
+            log: self.event_log.as_mut(),
+            configs: &mut self.configs,
+            sites: &mut self.sites,
         }
     }
 
-    /// Whether a snapshot only replaces deferred events, and changes nothing about this node.
-    pub(crate) fn can_skip_to(&self, new: &ClusterState) -> bool {
-        let Some(log) = self.event_log.as_ref().filter(|log| log.skips_events()) else {
-            return false;
-        };
-        let has_features = new.lacking(&self.settings.features).next().is_none();
-        self.phase == Phase::Member
-            && has_features
-            && new.member(self.node()) == log.cluster_state().member(self.node())
-    }
-
-    /// Installs such a snapshot. Unlike after a resync, the node keeps what it knows about failures
-    /// aboard, and goes on answering.
+    /// Installs a snapshot that only [replaces deferred events](ShipRouter::can_skip_to). Unlike
+    /// after a resync, the node keeps what it knows about failures aboard, and goes on responding.
     pub(crate) fn skip_to(&mut self, snapshot: ClusterSnapshot) {
         let known = self
             .event_log
@@ -116,6 +63,91 @@ impl Machine {
         log.add_checkpoint(snapshot.checkpoint);
         self.configs
             .handle_skipped_events(&cluster_context(log, &self.membership), &mut context!(self));
+    }
+}
+
+/// The subsystems whose traffic depends on what a ship uses.
+pub(crate) struct ShipRouter<'a> {
+    ctx: Context<'a>,
+    phase: Phase,
+    is_stale: bool,
+    view: Option<&'a View>,
+    membership: &'a Membership,
+    log: Option<&'a mut EventLog>,
+    configs: &'a mut Configs,
+    sites: &'a mut Sites,
+}
+
+impl ShipRouter<'_> {
+    pub(super) fn handle_message(
+        &mut self,
+        from: NodeId,
+        message: ShipMessage,
+    ) -> Result<(), DropReason> {
+        let Some(log) = self.log.as_deref() else {
+            return Ok(());
+        };
+        let cluster = cluster_context(log, self.membership);
+        match message {
+            ShipMessage::Uses { index, members } => self.sites.handle_uses(from, index, members),
+            ShipMessage::Follow(follow) => {
+                self.configs
+                    .handle_follow(from, follow, cluster.state, &mut self.ctx)?
+            }
+            ShipMessage::Differences(answer) => {
+                self.configs
+                    .handle_differences(from, answer, &cluster, &mut self.ctx)
+            }
+            ShipMessage::Following(interest) => {
+                self.configs
+                    .handle_following(from, &interest, cluster.state, &self.ctx)
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn update_use(&mut self) {
+        let own = self.ctx.node;
+        let Some((log, view)) = self.log.as_deref_mut().zip(self.view) else {
+            return;
+        };
+        let state = log.cluster_state();
+        // Only a ship saves traffic by getting its events later.
+        if !state.is_aboard(own) {
+            return log.set_pace(EventPace::AtOnce);
+        }
+        let mut pace = EventPace::InTurn;
+        let mut members = None;
+        if self.configs.is_limited(own, state) {
+            self.configs.set_wanted_hosts(wanted_hosts(view));
+            members = Some(
+                used_members(view, self.configs.ship_source())
+                    .into_iter()
+                    .collect(),
+            );
+        }
+        if state.has_feature(V0_1_3) {
+            if members.is_some() {
+                pace = EventPace::Deferred;
+            }
+            self.sites.report_use(members, state, &mut self.ctx);
+        }
+        log.set_pace(pace);
+        // After a restart, readers wait until this node has caught up.
+        if self.configs.take_need_for_events() || self.is_stale {
+            log.catch_up(&mut self.ctx);
+        }
+    }
+
+    /// Whether a snapshot only replaces deferred events, and changes nothing about this node.
+    pub(crate) fn can_skip_to(&self, new: &ClusterState) -> bool {
+        let Some(log) = self.log.as_deref().filter(|log| log.skips_events()) else {
+            return false;
+        };
+        let has_features = new.lacking(&self.ctx.settings.features).next().is_none();
+        self.phase == Phase::Member
+            && has_features
+            && new.member(self.ctx.node) == log.cluster_state().member(self.ctx.node)
     }
 }
 

@@ -37,7 +37,7 @@ impl Machine {
             &context!(self),
         ));
         self.adopt_reach();
-        self.update_ship_use();
+        self.ship_router().update_use();
         for mark in marks {
             self.propose(mark, ProposalOrigin::Node);
         }
@@ -77,7 +77,7 @@ impl Machine {
         }
         let is_offline = self.sites.is_offline(log.cluster_state());
         if std::mem::replace(&mut self.condition_monitor.is_offline, is_offline) != is_offline {
-            self.update_condition();
+            self.condition_updater().update();
         }
     }
 }

@@ -249,7 +249,7 @@ impl ProblemFinder<'_> {
     /// The other host on which the cluster was recovered, and the generation, if that host is still
     /// the only voter.
     fn sole_recovered_voter(&self) -> Option<(&NodeName, u16)> {
-        let state = self.event_log.as_ref()?.cluster_state();
+        let state = self.state?;
         let recovery = &state.recovery()?.recovery;
         let voter = state
             .member_by_key(&recovery.voter)
