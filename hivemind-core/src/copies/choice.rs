@@ -204,9 +204,10 @@ fn continuing_hosts(
     copies: &[(&HostCopies, &CopyInfo)],
 ) -> Vec<NodeName> {
     let known = state.regions().get(&best.group);
-    let voters = known
-        .filter(|_| best.voters.is_empty())
-        .map_or(&best.voters, |region| &region.reported);
+    let voters = match known {
+        Some(region) if best.voters.is_empty() => &region.reported,
+        Some(_) | None => &best.voters,
+    };
     let is_replaced = best
         .region
         .as_ref()
@@ -413,10 +414,8 @@ pub(super) fn choose<'a>(
         })
     };
     let silent: Vec<NodeId> = voters.intersection(unanswered).copied().collect();
-    if let Some(error) = silent
-        .first()
-        .filter(|_| silent.len() * 2 > voters.len())
-        .and_then(|node| unknown_copy(*node, None))
+    if silent.len() * 2 > voters.len()
+        && let Some(error) = silent.first().and_then(|node| unknown_copy(*node, None))
     {
         return Err(error);
     }

@@ -34,9 +34,11 @@ pub(crate) struct ClusterCopy {
 impl RegionCopies {
     /// This node's copy of one Raft group of a region.
     pub(crate) fn region_copy(&self, group: GroupId, host: &HostView<'_>) -> Option<RegionCopy> {
-        let replica = self
-            .replica_copy(group, host)
-            .filter(|_| group.is_created_region());
+        let replica = if group.is_created_region() {
+            self.replica_copy(group, host)
+        } else {
+            None
+        };
         let set_aside = self
             .set_aside
             .copies
@@ -140,10 +142,12 @@ impl RegionCopies {
             return Err(RegionRecoveryError::Global);
         }
         let has_quorum = host.own.phase == Phase::Member && !host.own.is_degraded;
+        if !has_quorum {
+            return Err(RegionRecoveryError::NoQuorum);
+        }
         let state = host
             .own
             .cluster_state
-            .filter(|_| has_quorum)
             .ok_or(RegionRecoveryError::NoQuorum)?;
         let node = host.node;
         let own = self.region_copies(host);

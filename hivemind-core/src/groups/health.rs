@@ -134,7 +134,7 @@ impl GroupHealth {
     /// The leader of a region. `None` for the control plane, and without the features `records-3`
     /// and `sites`.
     pub fn leader(&self) -> Option<NodeId> {
-        self.leader.filter(|_| self.has_leader)
+        if self.has_leader { self.leader } else { None }
     }
 
     /// Whether the voters with a current copy are still a majority if all these members fail.

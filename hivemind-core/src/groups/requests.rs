@@ -342,7 +342,10 @@ impl Requests {
         ctx: &mut Context<'_>,
     ) {
         // A voter that is cut off would never have news.
-        let answer = answer.filter(|_| parts.can_decide(ctx));
+        let answer = match answer {
+            Some(answer) if parts.can_decide(ctx) => Some(answer),
+            Some(_) | None => None,
+        };
         self.readers.keep(id, ctx.now.time);
         match self.watches.on_answer(id, answer.as_deref(), ctx) {
             Some(next) => self.ask_replica(Asker::Node(id), next, parts, ctx),

@@ -711,10 +711,8 @@ impl Machine {
             }
             Timer::Pull { .. } | Timer::Announce { .. } => {
                 let peers = gossip_peers(self.event_log.as_ref(), &self.membership, self.node());
-                if let Some(log) = self
-                    .event_log
-                    .as_mut()
-                    .filter(|_| self.phase == Phase::Member)
+                if self.phase == Phase::Member
+                    && let Some(log) = &mut self.event_log
                 {
                     log.handle_timer(timer, &peers, &mut context!(self));
                     if log.skips_events() {
@@ -739,13 +737,11 @@ impl Machine {
             Timer::Offer { .. } | Timer::Compare { .. }
                 if self.settings.has_bug(InjectedBug::ConfigsNotRepaired) => {}
             Timer::Offer { round } | Timer::Compare { round } => {
-                let Some(log) = self
-                    .event_log
-                    .as_ref()
-                    .filter(|_| self.phase == Phase::Member)
-                else {
+                // Only a member exchanges configs.
+                if self.phase != Phase::Member {
                     return;
-                };
+                }
+                let Some(log) = &self.event_log else { return };
                 let cluster = cluster_context(log, &self.membership);
                 let mut ctx = context!(self);
                 match timer {

@@ -210,11 +210,11 @@ impl Dispatcher {
             signature,
         } in reports
         {
-            let Some(member) = view
-                .cluster_state
-                .member(target)
-                .filter(|_| self.reports.len() < MAX_QUEUED)
-            else {
+            // A later step fetches the report again.
+            if self.reports.len() >= MAX_QUEUED {
+                continue;
+            }
+            let Some(member) = view.cluster_state.member(target) else {
                 continue;
             };
             let Some(run) = view.runs.run(report.id) else {
@@ -454,7 +454,11 @@ impl Dispatcher {
         {
             self.schedule(next, ctx);
         }
-        let last_departure = view.last_departure().filter(|_| view.leader == ctx.node);
+        let last_departure = if view.leader == ctx.node {
+            view.last_departure()
+        } else {
+            None
+        };
         // The removal of a mark is not an event, and a proposal can fail.
         if has_gone_targets || last_departure.is_some() || !self.absences.is_empty() {
             self.schedule(now + RETRY_DELAY, ctx);

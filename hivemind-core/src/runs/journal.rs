@@ -89,12 +89,13 @@ impl Journal {
         } = run;
         self.cluster.get_or_insert(request.cluster);
         if self.get(request.nonce).is_none() {
-            let oldest = self
-                .entries
-                .iter()
-                .position(|entry| !is_active(entry.nonce))
-                .filter(|_| self.entries.len() >= MAX_ENTRIES);
-            if let Some(oldest) = oldest.and_then(|oldest| self.entries.remove(oldest)) {
+            if self.entries.len() >= MAX_ENTRIES
+                && let Some(index) = self
+                    .entries
+                    .iter()
+                    .position(|entry| !is_active(entry.nonce))
+                && let Some(oldest) = self.entries.remove(index)
+            {
                 let latest = self.forgotten.entry(oldest.signer).or_default();
                 *latest = (latest.0.max(oldest.created), latest.1.max(oldest.expires));
             }

@@ -71,11 +71,10 @@ impl Relay {
         ctx: &mut Context<'_>,
     ) -> Result<Option<Order>, &'static str> {
         // This node may not know a new voter yet.
-        let Some(key) = cluster_state
-            .member(voter)
-            .filter(|_| cluster_state.is_voter(voter))
-            .map(|voter| voter.key)
-        else {
+        if !cluster_state.is_voter(voter) {
+            return Ok(None);
+        }
+        let Some(key) = cluster_state.member(voter).map(|voter| voter.key) else {
             return Ok(None);
         };
         let mut own = None;

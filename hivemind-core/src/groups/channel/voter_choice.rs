@@ -130,7 +130,9 @@ impl Voters<'_> {
             // in a log.
             return self.leader.or(Some(ctx.node));
         }
-        if let Some(home_voter) = self.home_voter(ctx).filter(|_| failed.is_none()) {
+        if let Some(home_voter) = self.home_voter(ctx)
+            && failed.is_none()
+        {
             return Some(home_voter);
         }
         let other = match (self.if_member(self.choice.leader, ctx.node), failed) {
@@ -158,10 +160,10 @@ impl Voters<'_> {
         if self.can_decide {
             return Some(ctx.node);
         }
-        let hint = self
-            .choice
-            .leader
-            .or(self.choice.reader.filter(|_| is_linearizable));
+        let hint = match self.choice.leader {
+            None if is_linearizable => self.choice.reader,
+            leader => leader,
+        };
         self.home_voter(ctx)
             .or_else(|| self.if_member(hint, ctx.node))
             .or_else(|| self.any(ctx))

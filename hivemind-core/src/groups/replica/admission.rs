@@ -79,8 +79,8 @@ impl Admission {
     ) -> Result<Vec<(usize, GroupOutcome)>, Unchecked> {
         // Its sender repeats it, perhaps to the next leader.
         const LATER: Unchecked = Unchecked::Refused(NotApplied::NoLeader);
-        let state = group.state().filter(|_| !group.is_stalled()).ok_or(LATER)?;
-        if self.awaits_version {
+        let state = group.state().ok_or(LATER)?;
+        if group.is_stalled() || self.awaits_version {
             return Err(LATER);
         }
         if group
@@ -274,7 +274,11 @@ impl StatusRequest {
             }
             return None;
         }
-        let state = group.state().filter(|_| !group.is_stalled())?;
+        let state = group.state()?;
+        // A stalled replica may not have applied the batch, although it is committed.
+        if group.is_stalled() {
+            return None;
+        }
         let status = match (state.batches().find(sender, number), outcomes_from) {
             (Seen::Applied(outcomes), Some(index)) => {
                 let mut outcomes = outcomes.clone();

@@ -118,7 +118,9 @@ impl Repairs {
             });
         }
         let may_ask = group.features().has_peer_messages && group.is_voter_or_learner();
-        if let Some(region) = group.region_mut().filter(|_| may_ask) {
+        if let Some(region) = group.region_mut()
+            && may_ask
+        {
             region.allow_repairs();
             if let Some((to, question)) = self.repair.poll(region, &others, situation) {
                 // A random number cannot be that of a request from before a restart.
@@ -132,7 +134,11 @@ impl Repairs {
             self.leader_requests = 0;
             return group.backlog_mut().await_state(false);
         }
-        let other_leader = group.leader().filter(|_| may_ask && !group.is_leader());
+        let other_leader = if may_ask && !group.is_leader() {
+            group.leader()
+        } else {
+            None
+        };
         let needs_state_of = |leader| {
             region.is_some_and(|region| self.repair.needs_state_of(leader, region, situation))
         };
@@ -199,11 +205,10 @@ impl Repairs {
         pause: Duration,
         ctx: &mut Context<'_>,
     ) {
-        let Some(configuration) = group
-            .state()
-            .filter(|_| !candidates.is_empty())
-            .map(ReplicatedState::configuration)
-        else {
+        if candidates.is_empty() {
+            return;
+        }
+        let Some(configuration) = group.state().map(ReplicatedState::configuration) else {
             return;
         };
         let reachable = group.reachable_nodes(ctx);
@@ -245,13 +250,12 @@ impl Repairs {
         group: &RaftGroup<ReplicatedState<D>>,
         now: Time,
     ) -> Option<Vec<u8>> {
-        self.repair.loss_command(
-            group
-                .state()?
-                .region()
-                .filter(|_| group.features().has_peer_messages)?,
-            situation(group, now),
-        )
+        let region = group.state()?.region()?;
+        // Without peer messages, the other voters were not asked for the records.
+        if !group.features().has_peer_messages {
+            return None;
+        }
+        self.repair.loss_command(region, situation(group, now))
     }
 
     pub(super) fn fetched_bytes(&self) -> u64 {

@@ -520,7 +520,9 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         };
         let loss = self.repairs.loss_command(group, ctx.now.time);
         if group.is_stalled() {
-            if let Some(command) = loss.filter(|_| group.backlog().stalled_since().is_some()) {
+            if let Some(command) = loss
+                && group.backlog().stalled_since().is_some()
+            {
                 group.append_early(command.into(), ctx);
             }
             return;

@@ -128,7 +128,8 @@ fn next_step(
         .find(|node| wanted.contains(node) && reachable.contains(node));
     // A learner without a copy ignores a leader that is not eligible as a voter any more.
     if let Some(to) = successor
-        .filter(|_| !wanted.contains(&leader) && !configuration.learners.is_subset(reachable))
+        && !wanted.contains(&leader)
+        && !configuration.learners.is_subset(reachable)
     {
         return Some(Step::TransferLeadership { to });
     }
@@ -147,7 +148,9 @@ fn next_step(
     if (entering.is_empty() && leaving.is_empty()) || !has_majority(&next, reachable) {
         return None;
     }
-    if let Some(to) = successor.filter(|_| leaving.contains(&leader)) {
+    if let Some(to) = successor
+        && leaving.contains(&leader)
+    {
         return Some(Step::TransferLeadership { to });
     }
     let entering = entering

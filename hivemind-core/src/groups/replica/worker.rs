@@ -243,7 +243,12 @@ impl LentReplica {
 
     /// The panic that has stopped the replica since the last call.
     pub(crate) fn take_panic(&mut self) -> Option<GroupPanic> {
-        self.task.get_mut().filter(|_| !self.is_lent)?.panic.take()
+        let task = self.task.get_mut()?;
+        // The panic of a lent task counts when its other results do.
+        if self.is_lent {
+            return None;
+        }
+        task.panic.take()
     }
 
     /// Keeps an input for [`LentReplica::process`]. Returns false if it is dropped.
@@ -321,18 +326,19 @@ impl LentReplica {
             .set_conditions(&self.access_rules, self.is_disk_full);
         std::mem::swap(&mut task.inputs, &mut self.waiting);
         self.waiting_bytes = 0;
-        let worker_context = self
-            .worker_context
-            .as_ref()
-            .filter(|_| self.status.node.is_some());
+        let worker_context = if self.status.node.is_some() {
+            self.worker_context.as_ref()
+        } else {
+            None
+        };
         // After a panic, only the queries that wait need an answer.
         let is_done = task.work(worker_context.is_none(), ctx)
             || (task.panic.is_some() && task.work(true, ctx));
         self.is_done = is_done;
         self.status = task.replica.status();
         let outputs = task.replica.take_outputs();
-        match worker_context.filter(|_| !is_done) {
-            Some(worker_context) => {
+        match worker_context {
+            Some(worker_context) if !is_done => {
                 task.start = Some(TaskStart {
                     shared: Arc::clone(worker_context),
                     now: ctx.now,
@@ -345,7 +351,7 @@ impl LentReplica {
                 self.is_lent = true;
                 worker_context.workers.start(task);
             }
-            None => self.task = task.into(),
+            Some(_) | None => self.task = task.into(),
         }
         outputs
     }

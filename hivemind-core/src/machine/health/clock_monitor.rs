@@ -133,10 +133,11 @@ impl ClockMonitor {
 
     /// Describes the problem if most other members have another time.
     pub(crate) fn problem(&self, now: Now) -> Option<String> {
-        let others = self
-            .median
-            .filter(|_| self.disagreeing(now) * 2 > self.readings.len())?
-            .advanced_to(now.time);
+        let median = self.median?;
+        if self.disagreeing(now) * 2 <= self.readings.len() {
+            return None;
+        }
+        let others = median.advanced_to(now.time);
         let direction = if now.wall > others {
             "ahead of"
         } else {

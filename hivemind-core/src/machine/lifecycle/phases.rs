@@ -168,10 +168,8 @@ impl Machine {
         if self.halt_if_features_missing() {
             return;
         }
-        if let Some(log) = self
-            .event_log
-            .as_mut()
-            .filter(|_| self.phase == Phase::Resyncing)
+        if self.phase == Phase::Resyncing
+            && let Some(log) = &mut self.event_log
         {
             log.forget_timers();
         }

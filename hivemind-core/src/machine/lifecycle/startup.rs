@@ -578,7 +578,7 @@ impl Machine {
             self.condition_monitor.is_from_disk =
                 state.is_some_and(|state| state.member_ids().len() > 1);
             self.problems.restarted_at =
-                Some(self.now.time).filter(|_| self.condition_monitor.is_from_disk);
+                self.condition_monitor.is_from_disk.then_some(self.now.time);
             self.become_member();
             self.admission
                 .request_resume(&own_membership!(self), &mut context!(self));

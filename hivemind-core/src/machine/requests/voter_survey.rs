@@ -290,11 +290,11 @@ impl Surveys {
         ctx: &mut Context<'_>,
     ) {
         let own = ctx.node;
-        let Some(survey) = self
-            .running
-            .get_mut(&id)
-            .filter(|_| view.phase == Phase::Member)
-        else {
+        // Only a member knows the current voters.
+        if view.phase != Phase::Member {
+            return;
+        }
+        let Some(survey) = self.running.get_mut(&id) else {
             return;
         };
         for (_, voter) in survey
@@ -333,18 +333,18 @@ impl Surveys {
             } => (id, *group, answer.is_some()),
             _ => return false,
         };
-        let Some(number) = id
-            .counter
-            .checked_sub(FIRST_COUNTER)
-            .filter(|_| id.node == ctx.node)
-        else {
+        // A voter also gets responses that it only forwards.
+        if id.node != ctx.node {
+            return false;
+        }
+        let Some(number) = id.counter.checked_sub(FIRST_COUNTER) else {
             return false;
         };
-        let Some(survey) = self
-            .running
-            .get_mut(&SurveyId(number >> READ_BITS))
-            .filter(|_| id.boot == ctx.boot)
-        else {
+        // A survey of an earlier process may have had the same id.
+        if id.boot != ctx.boot {
+            return true;
+        }
+        let Some(survey) = self.running.get_mut(&SurveyId(number >> READ_BITS)) else {
             return true;
         };
         let Some(health) = survey
@@ -419,12 +419,10 @@ impl SurveyView<'_> {
             let has_quorum = control
                 .configuration()
                 .is_some_and(|configuration| configuration.has_quorum(&following));
-            health.copies.extend(
-                following
-                    .into_iter()
-                    .filter(|_| has_quorum)
-                    .map(|node| (node, CopyState::Current)),
-            );
+            if has_quorum {
+                let current = following.into_iter().map(|node| (node, CopyState::Current));
+                health.copies.extend(current);
+            }
             has_quorum
         } else {
             !control.is_cut_off(now, settings)

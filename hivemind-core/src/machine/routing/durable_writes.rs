@@ -16,7 +16,9 @@ impl Machine {
             None | Some(AfterWrite::Nothing) => {}
             Some(AfterWrite::Start) => self.on_start_stored(),
             Some(AfterWrite::Control { number, node }) => {
-                if let Some(control) = self.control.as_mut().filter(|_| has_id(node)) {
+                if has_id(node)
+                    && let Some(control) = &mut self.control
+                {
                     control.handle_persisted(number, &mut context!(self));
                 }
             }
@@ -33,10 +35,9 @@ impl Machine {
             Some(AfterWrite::OwnConfig(seq)) => {
                 let is_latest = self.configs.handle_persisted(seq);
                 // If the node is not a member now, the config is offered when it becomes one.
-                if let Some(log) = self
-                    .event_log
-                    .as_ref()
-                    .filter(|_| is_latest && self.phase == Phase::Member)
+                if is_latest
+                    && self.phase == Phase::Member
+                    && let Some(log) = &self.event_log
                 {
                     self.configs.activate_own_config(
                         &cluster_context(log, &self.membership),

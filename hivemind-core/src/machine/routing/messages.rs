@@ -183,7 +183,7 @@ impl Machine {
             .event_log
             .as_ref()
             .is_some_and(|log| log.cluster_state().raft_members().contains_key(&from));
-        if let Some((id, could_decide)) = could_decide(&message).filter(|_| is_from_voter) {
+        if is_from_voter && let Some((id, could_decide)) = could_decide(&message) {
             self.requests.note_response(from, id, could_decide);
         }
         let is_response = matches!(

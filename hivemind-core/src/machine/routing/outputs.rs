@@ -201,10 +201,8 @@ impl Machine {
                 let node = self.node();
                 self.effects
                     .store(writes, AfterWrite::Control { number, node }, &mut self.out);
-                if let Some(control) = self
-                    .control
-                    .as_mut()
-                    .filter(|_| self.settings.has_bug(InjectedBug::EarlyAcknowledgment))
+                if self.settings.has_bug(InjectedBug::EarlyAcknowledgment)
+                    && let Some(control) = &mut self.control
                 {
                     control.handle_persisted(number, &mut context!(self));
                 }
@@ -335,13 +333,11 @@ impl Machine {
         match output {
             MembershipOutput::Reachability { node, reachable } => {
                 self.views.changed.reachability.insert(node);
-                let Some(log) = self
-                    .event_log
-                    .as_ref()
-                    .filter(|_| self.phase == Phase::Member)
-                else {
+                // Only a member exchanges configs.
+                if self.phase != Phase::Member {
                     return;
-                };
+                }
+                let Some(log) = &self.event_log else { return };
                 self.configs.handle_reachability(
                     node,
                     reachable,
@@ -376,15 +372,16 @@ impl Machine {
                 version,
                 reserve,
                 write,
-            } => match reserve.filter(|_| self.identity.is_some()) {
-                Some(reserved) => {
+            } => match reserve {
+                // Without an identity, the grant of the join stores the reservation.
+                Some(reserved) if self.identity.is_some() => {
                     self.identity_file().write(
                         |identity| identity.reserved_seq = reserved,
                         vec![write],
                         AfterWrite::OwnConfig(version),
                     );
                 }
-                None => {
+                Some(_) | None => {
                     self.effects
                         .store(vec![write], AfterWrite::OwnConfig(version), &mut self.out)
                 }
@@ -409,11 +406,12 @@ pub(crate) fn gossip_peers(
         neighbors: neighbors
             .filter(|&node| node != own && !behind_nat.contains(&node))
             .collect(),
-        behind_nat: behind_nat
-            .iter()
-            .copied()
-            .filter(|_| !behind_nat.contains(&own))
-            .collect(),
+        // A node behind NAT cannot reach the others that are.
+        behind_nat: if behind_nat.contains(&own) {
+            Default::default()
+        } else {
+            behind_nat.iter().copied().collect()
+        },
         remote: membership.sampled_peers().map(|peer| peer.node).collect(),
         unreachable: membership.unreachable().clone(),
     }

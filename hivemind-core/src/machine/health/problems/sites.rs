@@ -103,10 +103,10 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
 
 /// The setting `site` has no effect yet.
 pub(super) fn disabled_feature(settings: &Settings, state: &ClusterState) -> Option<String> {
-    let site = settings
-        .location()
-        .filter(|_| !state.has_feature(SITES))?
-        .site;
+    if state.has_feature(SITES) {
+        return None;
+    }
+    let site = settings.location()?.site;
     Some(format!(
         "this host is not in the site {site} yet, because the feature sites is not enabled; see `hivemind features`"
     ))
