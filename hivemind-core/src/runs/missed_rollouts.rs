@@ -124,13 +124,14 @@ mod tests {
     use std::sync::Arc;
 
     use hivemind_membership::fixture::FakeKeys;
+    use hivemind_records::internal::Operation;
+    use hivemind_records::internal::wire::encode_operation;
 
     use super::*;
     use crate::groups::ReplicatedData as _;
     use crate::ids::{ClusterId, Digest256};
-    use crate::regions::{Region, RegionCommand, RunCommand};
+    use crate::regions::{Region, RunCommand};
     use crate::time::Timestamp;
-    use crate::wire::codec;
     use crate::wire::host_selector::HostDescription;
     use crate::wire::run::{
         Progress, Rollout, RunReport, RunRequest, RunSpec, TargetResult, TargetState,
@@ -149,7 +150,7 @@ mod tests {
         }
 
         fn apply(&mut self, command: RunCommand) {
-            let command = codec::encode(&RegionCommand::Runs(command));
+            let command = encode_operation(&Operation::Runs { command });
             self.0.apply(&command, Timestamp(1_000));
         }
 

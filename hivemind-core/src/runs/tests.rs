@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use hivemind_membership::fixture::FakeKeys;
-use hivemind_records::internal::{Rollouts, TurnOutlook};
+use hivemind_records::internal::wire::encode_operation;
+use hivemind_records::internal::{Operation, Rollouts, TurnOutlook};
 use hivemind_types::internal::is_after_reboot;
 
 use super::journal::MAX_ENTRIES;
@@ -12,7 +13,7 @@ use super::*;
 use crate::groups::{Access, ReplicatedData as _};
 use crate::ids::{ClusterId, NodeName};
 use crate::keys::Keys as _;
-use crate::regions::{Region, RegionCommand, RegionError, RegionResult, RunCommand, RunError};
+use crate::regions::{Region, RegionError, RegionResult, RunCommand, RunError};
 use crate::settings::Settings;
 use crate::time::Timestamp;
 use crate::wire::codec;
@@ -298,8 +299,8 @@ fn a_host_tells_a_restored_cluster_whether_it_has_started_a_command() {
 struct TestRegion(Region, Timestamp);
 
 impl TestRegion {
-    fn apply(&mut self, command: RegionCommand) -> RegionResult {
-        codec::decode::<RegionResult, 4096>(&self.0.apply(&codec::encode(&command), self.1))
+    fn apply(&mut self, command: Operation) -> RegionResult {
+        codec::decode::<RegionResult, 4096>(&self.0.apply(&encode_operation(&command), self.1))
             .unwrap()
     }
 
@@ -318,7 +319,7 @@ impl TestRegion {
             author: "ops".into(),
             credential: None,
         };
-        let RegionResult::Written { first, .. } = self.apply(RegionCommand::Runs(command)) else {
+        let RegionResult::Written { first, .. } = self.apply(Operation::Runs { command }) else {
             panic!("refused")
         };
         RunId(first.0)
@@ -342,10 +343,12 @@ impl TestRegion {
                 progress: Progress::Reached(state),
             },
         )];
-        self.apply(RegionCommand::Runs(RunCommand::Update {
-            reports,
-            revoked: Vec::new(),
-        }));
+        self.apply(Operation::Runs {
+            command: RunCommand::Update {
+                reports,
+                revoked: Vec::new(),
+            },
+        });
     }
 
     fn states(&self, id: RunId) -> Vec<&'static str> {
@@ -460,9 +463,9 @@ fn only_the_cluster_writes_the_records_about_runs() {
     let stream = crate::regions::StreamName::new("runs").unwrap();
     let subject = crate::regions::Subject::new("web1.command.a.b").unwrap();
     let records = vec![crate::regions::NewRecord::new(subject, "{}".into())];
-    let command = RegionCommand::Write {
+    let command = Operation::Write {
         stream,
-        records,
+        records: records.into(),
         author: "web1".into(),
         batch: None,
     };
@@ -470,7 +473,7 @@ fn only_the_cluster_writes_the_records_about_runs() {
     assert_eq!(
         region
             .0
-            .check(&codec::encode(&command), u64::MAX, &Access::FULL),
+            .check(&encode_operation(&command), u64::MAX, &Access::FULL),
         Ok(())
     );
     assert_eq!(
@@ -526,11 +529,13 @@ fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
     let ids: Vec<RunId> = (1..600)
         .map(|nonce| {
             let id = region.send(nonce, spec.clone());
-            region.apply(RegionCommand::Runs(RunCommand::Cancel {
-                id,
-                author: "ops".into(),
-                is_forced: false,
-            }));
+            region.apply(Operation::Runs {
+                command: RunCommand::Cancel {
+                    id,
+                    author: "ops".into(),
+                    is_forced: false,
+                },
+            });
             id
         })
         .collect();
@@ -546,7 +551,7 @@ fn a_clock_that_jumps_ahead_expires_no_run() {
     let mut region = TestRegion(Region::new(), NOW);
     let id = region.send(1, RunSpec::program(["true"]));
     region.1.0 += 1 << 40;
-    region.apply(RegionCommand::BeginTerm);
+    region.apply(Operation::BeginTerm {});
     region.wait(1);
     assert_eq!(region.states(id), ["waiting"; 3]);
 }
@@ -557,10 +562,12 @@ fn a_description_of_a_host_has_a_size_limit() {
         labels: ["x".repeat(MAX_DESCRIPTION_BYTES)].into(),
         ..HostDescription::default()
     };
-    let result = TestRegion(Region::new(), NOW).apply(RegionCommand::Runs(RunCommand::Describe {
-        host: name("web1"),
-        description,
-    }));
+    let result = TestRegion(Region::new(), NOW).apply(Operation::Runs {
+        command: RunCommand::Describe {
+            host: name("web1"),
+            description,
+        },
+    });
     assert_eq!(result, RegionResult::Refused(RunError::TooLong.into()));
 }
 

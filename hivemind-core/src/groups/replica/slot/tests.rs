@@ -5,11 +5,13 @@ use std::time::Duration;
 use hivemind_membership::fixture::TestContext;
 use hivemind_membership::protocol::message::{GroupMessage, Message};
 use hivemind_raft::{Job, map_message};
+use hivemind_records::internal::Operation;
+use hivemind_records::internal::wire::encode_operation;
 use imbl::OrdMap;
 
 use super::*;
 use crate::groups::channel::{Batch, BatchOutcome};
-use crate::regions::{DEFAULT_TABLE, NewRecord, Region, RegionCommand, StreamName, Subject};
+use crate::regions::{DEFAULT_TABLE, NewRecord, Region, StreamName, Subject};
 
 pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);
 
@@ -190,16 +192,16 @@ fn large_writes_wait_for_a_slow_snapshot_while_small_ones_pass() {
             counter,
         };
         let record = NewRecord::new(Subject::new("key").unwrap(), vec![0; bytes].into());
-        let command = RegionCommand::Write {
+        let command = Operation::Write {
             stream: StreamName::new(DEFAULT_TABLE).unwrap(),
-            records: vec![record],
+            records: [record].into(),
             author: "writer".into(),
             batch: None,
         };
         let proposal = Proposal {
             id,
             time: test.now.wall,
-            command: crate::wire::codec::encode(&command).into(),
+            command: encode_operation(&command).into(),
         };
         let group = leader.group.as_mut().unwrap();
         group.append_with_next_write(proposal, test.now.time + Duration::from_secs(10));
