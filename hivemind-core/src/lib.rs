@@ -4,7 +4,7 @@ mod copies;
 mod node_message;
 mod released;
 
-// Modules that contain nothing for programs that embed a node are hidden.
+// Modules that contain nothing for applications that embed a node are hidden.
 #[doc(hidden)]
 pub mod groups;
 pub mod machine;
@@ -30,8 +30,8 @@ pub use crate::released::paths::{
     configs, context, control, events, frame, membership, message, storage, timers,
 };
 
-/// What only other crates of hivemind need. It is not offered to programs, and may change with any
-/// version.
+/// What only other crates of hivemind need. It is not offered to applications, and may change with
+/// any version.
 #[doc(hidden)]
 pub mod internal {
     pub use hivemind_membership::context::links::may_overtake;

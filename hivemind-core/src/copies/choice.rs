@@ -85,7 +85,7 @@ pub struct HostCopies {
 }
 
 impl HostCopies {
-    /// The answer of a host of the first release, which tells only about the group that it was
+    /// The response of a host of the first release, which tells only about the group that it was
     /// asked for.
     pub fn of_one_group(
         host: NodeName,
@@ -137,14 +137,15 @@ pub(super) fn newest<'a, T>(
 pub struct RegionOutlook {
     /// The name of the region. `None` if its hosts do not tell it.
     pub region: Option<RegionName>,
-    /// The host with the newest copy, and that copy. `None` if no host that answers has one.
+    /// The host with the newest copy, and that copy. `None` if no host that responds has one.
     pub newest: Option<(NodeName, CopyInfo)>,
-    /// The hosts with which the region continues by itself. Empty if an operator must recover it.
+    /// The hosts with which the region continues automatically. Empty if an operator must recover
+    /// it.
     pub continues_on: Vec<NodeName>,
 }
 
 /// What becomes of the regions that operators created, if the cluster continues with this state.
-/// `hosts` are those that answer.
+/// `hosts` are those that respond.
 pub fn region_outlooks(state: &ClusterState, hosts: &[HostCopies]) -> Vec<RegionOutlook> {
     let mut regions: BTreeMap<Result<&RegionName, GroupId>, Vec<(&HostCopies, &CopyInfo)>> =
         BTreeMap::new();
@@ -273,7 +274,7 @@ pub enum RegionRecoveryError {
         /// A host that hears its leader.
         host: NodeName,
     },
-    /// No copy exists on this host, or on any host that answers.
+    /// No copy exists on this host, or on any host that responds.
     #[error(
         "no host that answers has a copy of the region {0}; start the others, and see `hivemind region copies`"
     )]

@@ -2,8 +2,8 @@
 //! of the node.
 //!
 //! Their logs end with the log of the control plane, and do not contain the name of their state
-//! machine. A node without the program finds the name when a region or another host has one with
-//! the same hash.
+//! machine. A node without the application finds the name when a region or another host has one
+//! with the same hash.
 
 use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::has_sole_voter;
@@ -143,8 +143,8 @@ impl RegionCopies {
                     name_of(fixed, host).filter(|name| state.may_have_region(host.node, name))?;
                 let replaces = match state.region(&name) {
                     None if state.has_room_for(fixed) => fixed,
-                    // An operator has created it for the programs that will join. It must not start
-                    // empty.
+                    // An operator has created it for the applications that will join. It must not
+                    // start empty.
                     Some((group, region))
                         if group.is_state_machine()
                             && region.reported.is_empty()

@@ -188,7 +188,7 @@ pub(super) fn adoption(
     let configuration = groups.configuration(fixed)?;
     let is_stable_leader =
         groups.leader(fixed) == Some(host.node) && configuration.outgoing.is_empty();
-    // Only a region can be recovered by itself. But this copy may also be the rest of a group that
+    // Only a region can be recovered separately. But this copy may also be the rest of a group that
     // was adopted and deleted.
     let needs_recovery = groups.time_without_leader(fixed, host.now)?
         >= host.settings.control.degraded_after

@@ -1,4 +1,4 @@
-//! Passes the copy of a state machine from a host without its program to one with it.
+//! Passes the copy of a state machine from a host without its application to one with it.
 //!
 //! A restore or a recovery can continue a state machine on a daemon. The daemon then is its
 //! *holder*, and never gets a vote:
@@ -35,7 +35,7 @@ use crate::wire::region::RegionInfo;
 const CHUNK_BYTES: usize = 256 << 10;
 /// The largest snapshot, and as much for the commands after it.
 const MAX_COPY_BYTES: usize = 2 << 30;
-/// The time after which a request is repeated. It doubles each time, so that a slow link gets few
+/// The time after which a request is retried. It doubles each time, so that a slow link gets few
 /// chunks twice.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 const MAX_TIMEOUT: Duration = Duration::from_secs(16);
@@ -111,7 +111,7 @@ impl RegionCopies {
         }
     }
 
-    /// The state machines that wait on this node for their programs, for a backup.
+    /// The state machines that wait on this node for their applications, for a backup.
     pub(crate) fn held_copies(&self, host: &HostView<'_>) -> BTreeMap<GroupId, SavedCopy> {
         let mut held = BTreeMap::new();
         let Some(state) = host.own.cluster_state else {
@@ -195,7 +195,7 @@ impl RegionCopies {
             .map(|fetch| fetch.bytes.into())
     }
 
-    /// Repeats the requests without an answer, and forgets the copies that no group awaits any
+    /// Retries the requests without a response, and forgets the copies that no group awaits any
     /// more.
     pub(super) fn review_fetches(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         self.replicas.fetches.retain(|&group, fetch| {

@@ -22,7 +22,7 @@ use crate::ids::GroupId;
 pub(super) struct LogFailures {
     /// The groups whose first write is not durable yet. The identity lists them already.
     unwritten: BTreeSet<GroupId>,
-    /// The failed writes that replace or delete the log of a region. No replica would repeat them.
+    /// The failed writes that replace or delete the log of a region. No replica would retry them.
     replacements: Vec<LogReplacement>,
 }
 
@@ -63,7 +63,7 @@ impl RegionCopies {
         host.groups.handle_log_failure(group, error);
     }
 
-    /// The writes of a replacement have failed. They are repeated when the logs work again.
+    /// The writes of a replacement have failed. They are retried when the logs work again.
     pub(crate) fn on_replacement_failed(
         &mut self,
         replacement: LogReplacement,
@@ -109,8 +109,8 @@ impl RegionCopies {
         let stopped = host.groups.take_awaiting(&missing);
         self.repeat_replacements();
         for group in stopped {
-            // The log of a state machine may be a half-finished move, or may have no program here.
-            // `update_regions` knows that.
+            // The log of a state machine may be a half-finished move, or may have no application
+            // here. `update_regions` knows that.
             let starts_later = group.is_created_region() && group.is_state_machine();
             if !self.is_log_given_up(group) && !starts_later {
                 self.restart_group(group, logs.remove(&group), control, host);

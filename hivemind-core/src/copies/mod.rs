@@ -17,7 +17,7 @@
 //! | `set_aside` | the list of these copies, and their format on disk |
 //! | `recovery` | lists the copies, and continues a region with one |
 //! | `region_backup` | continues a region with its backup |
-//! | `handover` | passes the copy of a state machine from a daemon to its program |
+//! | `handover` | passes the copy of a state machine from a daemon to its application |
 //! | `choice` | compares the copies of several hosts |
 //! | `repair` | gets new copies for a voter that has lost a log |
 //! | `log_failures` | continues the groups after a failed write |

@@ -249,7 +249,7 @@ impl RegionCopies {
             Ok(log) => log,
             Err(error) => return host.groups.handle_failure(group, error),
         };
-        // Only the source still has the commands, from which the former program gets the
+        // Only the source still has the commands, from which the former binary gets the
         // acknowledged results.
         if group.is_state_machine()
             && OpaqueCopy::of_log(&log).is_some_and(|copy| copy.is_rewritten(host.ctx.node))
@@ -419,8 +419,8 @@ fn unanswered_hosts(
         .collect()
 }
 
-/// Lets the program apply the commands of an encoded copy. The copy stays if that fails, so another
-/// version can try again.
+/// Lets the application apply the commands of an encoded copy. The copy stays if that fails, so
+/// another version can try again.
 fn continued_state_machine(
     group: GroupId,
     name: &RegionName,

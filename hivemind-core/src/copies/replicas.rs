@@ -9,7 +9,7 @@
 //! | does not know that the node is in the group | runs its replica. A recovery of the cluster has discarded the events; the leader of the group reports it again |
 //!
 //! A node starts no replica of a state machine that it has not installed. If it has a log of it,
-//! that waits for the program.
+//! that waits for the application.
 //!
 //! `set_aside.rs` says when a copy that is set aside is deleted.
 

@@ -70,7 +70,7 @@ impl RegionCopies {
         let (end, data) = match self.recovered_logs.get(&group) {
             // The node has not acknowledged anything of a log that its identity does not list.
             Some(_) if !identity.raft_groups.contains(&group) => return None,
-            // The program may be missing, or may be a version that cannot apply the log.
+            // The application may be missing, or may be a version that cannot apply the log.
             Some(log) if group.is_state_machine() => (
                 end_of_log(log, snapshot_time)?,
                 OpaqueCopy::of_log(log)?.into_frozen(),
@@ -156,8 +156,8 @@ impl RegionCopies {
         {
             if let CopyLocation::Log { data, ballot, .. } = location {
                 let group = label.group;
-                // If a program panics, its log stays on disk. The next start sets that aside
-                // without the program.
+                // If an application panics, its log stays on disk. The next start sets that aside
+                // without the application.
                 let Some(write) = self.set_aside.store(label, &*data) else {
                     continue;
                 };
@@ -336,7 +336,7 @@ impl RegionCopies {
         is_confirmed: bool,
         host: &HostView<'_>,
     ) {
-        // An answer to a request from a former membership or generation proves nothing.
+        // A response to a request from a former membership or generation proves nothing.
         let was_asked = self.replicas.asked.remove(&group);
         if !is_confirmed || !was_asked || host.own.phase != Phase::Member {
             return;

@@ -108,7 +108,7 @@ pub(super) struct SetAsideCopy {
 
 impl SetAsideCopy {
     /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its
-    /// program, and panic.
+    /// application, and panic.
     pub(super) fn to_bytes(&self) -> Bytes {
         match &self.location {
             CopyLocation::Log { data, .. } => data.to_bytes(),
@@ -119,7 +119,8 @@ impl SetAsideCopy {
     /// Calls a function with the records.
     ///
     /// # Errors
-    /// [`SnapshotError`]: a newer version wrote the data, one of its files is damaged, or an entry panics.
+    /// [`SnapshotError`]: a newer version wrote the data, one of its files is damaged, or an entry
+    /// panics.
     pub(super) fn with_data<T>(
         &self,
         files: Option<&Arc<dyn Files>>,
@@ -210,8 +211,8 @@ impl SetAsideCopies {
     }
 
     /// Puts a copy into a free slot, and returns the write. A copy that is there already is
-    /// replaced: a crash may have come before its log was cleared. `None` if the program of a state
-    /// machine panics; its log must stay then.
+    /// replaced: a crash may have come before its log was cleared. `None` if the application of a
+    /// state machine panics; its log must stay then.
     pub(super) fn store(&mut self, label: CopyLabel, data: &dyn FrozenCopy) -> Option<Write> {
         let data = if label.group.is_state_machine() {
             catch_panic(|| data.to_bytes()).ok()?

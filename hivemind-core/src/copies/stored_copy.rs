@@ -1,4 +1,4 @@
-//! The copies of Raft groups in the data folder of a stopped node.
+//! The copies of Raft groups in the data directory of a stopped node.
 
 use bytes::Bytes;
 use hivemind_membership::storage::RecoveredRaftLog;
@@ -10,10 +10,10 @@ use crate::ids::GroupId;
 use crate::raft::replay::{CopyEnd, Replay};
 use crate::wire::region::RegionName;
 
-/// A snapshot in a data folder, with the entries that continue it.
+/// A snapshot in a data directory, with the entries that continue it.
 #[derive(Clone, Debug)]
 pub struct FoundLog {
-    /// Its folder or file, for messages.
+    /// Its directory or file, for messages.
     pub place: String,
     /// Its Raft group, or a [slot](GroupId::slot).
     pub group: GroupId,

@@ -1,4 +1,4 @@
-//! How many failures a Raft group survives, according to the answers of its voters.
+//! How many failures a Raft group survives, according to the responses of its voters.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +10,11 @@ use crate::ids::{GroupId, NodeId};
 use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
 
-/// An encoded empty text. It is not JSON, so the programs of all versions answer it with an error.
+/// An encoded empty text. It is not JSON, so the applications of all versions respond to it with an
+/// error.
 pub(super) const STATE_MACHINE_PROBE: &[u8] = &[0];
 
-/// A query that each working copy of a group answers, without reading its data.
+/// A query to which each working replica of a group responds, without reading its data.
 pub(crate) fn probe(group: GroupId) -> Bytes {
     if group.is_state_machine() {
         return Bytes::from_static(STATE_MACHINE_PROBE);
@@ -26,7 +27,7 @@ pub(crate) fn probe(group: GroupId) -> Bytes {
     .into()
 }
 
-/// What a voter has answered about its copy.
+/// What a voter has reported about its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CopyState {
@@ -42,7 +43,7 @@ pub enum CopyState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum StopObstacle {
-    /// The other voters with a current copy are not a majority.
+    /// The other voters with a current replica are not a majority.
     NeededForMajority,
     /// The group is replacing voters.
     VotersChange,
@@ -51,7 +52,7 @@ pub enum StopObstacle {
     VotersUnknown,
 }
 
-/// The voters of a group, and the state of their copies.
+/// The voters of a group, and the state of their replicas.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupHealth {
     /// Each set of voters that the group has, or is about to have. There are several during a
@@ -65,9 +66,9 @@ pub struct GroupHealth {
     /// have.
     pub(crate) is_exact: bool,
     pub(crate) has_leader: bool,
-    /// The voter of a region that has answered as its leader.
+    /// The voter of a region that has responded as its leader.
     pub(crate) leader: Option<NodeId>,
-    /// The voters that have answered, and are not known to be down.
+    /// The voters that have responded, and are not known to be down.
     pub(crate) copies: BTreeMap<NodeId, CopyState>,
     /// What voters and learners have said about their transfers and repairs.
     pub(crate) reports: BTreeMap<NodeId, CopyReport>,
@@ -106,7 +107,7 @@ impl GroupHealth {
             .collect()
     }
 
-    /// What a member has answered. `None` if it is down, or has not answered.
+    /// What a member has reported. `None` if it is down, or has not responded.
     pub fn copy(&self, node: NodeId) -> Option<CopyState> {
         self.copies.get(&node).copied()
     }
@@ -137,7 +138,7 @@ impl GroupHealth {
         if self.has_leader { self.leader } else { None }
     }
 
-    /// Whether the voters with a current copy are still a majority if all these members fail.
+    /// Whether the voters with a current replica are still a majority if all these members fail.
     pub fn survives_loss_of(&self, lost: &[NodeId]) -> bool {
         self.voter_sets.iter().all(|voters| {
             self.current(voters)
@@ -152,8 +153,8 @@ impl GroupHealth {
         self.voter_sets.len() > 1 || !self.is_settled
     }
 
-    /// Whether a member votes before and after the current change, and has a copy that has caught
-    /// up. A member that is down keeps its vote. So does one that repairs its copy.
+    /// Whether a member votes before and after the current change, and has a replica that has
+    /// caught up. A member that is down keeps its vote. So does one that repairs its copy.
     pub fn is_voter(&self, node: NodeId) -> bool {
         let has_copy = match self.copy(node) {
             None | Some(CopyState::Current) => true,
@@ -202,7 +203,7 @@ impl GroupHealth {
     }
 }
 
-/// What the voters have said about the comparison of their copies. Empty if the group is not
+/// What the voters have said about the comparison of their replicas. Empty if the group is not
 /// compared.
 pub fn surveyed_comparisons(health: &GroupHealth) -> &BTreeMap<NodeId, ComparisonStatus> {
     &health.comparisons

@@ -23,7 +23,7 @@ pub struct InstalledGroup {
     pub(super) id: GroupId,
     pub(super) name: String,
     pub(super) replica: Box<dyn Replica>,
-    /// Set for the state machine of a program.
+    /// Set for the state machine of an application.
     pub(super) program: Option<(RegionName, ReplicaFactory)>,
 }
 
@@ -47,8 +47,8 @@ impl InstalledGroup {
         }
     }
 
-    /// Installs the state machine of a program. It becomes a region, and requests reach it under
-    /// [`GroupId::of_state_machine`].
+    /// Installs the state machine of an application. It becomes a region, and requests reach it
+    /// under [`GroupId::of_state_machine`].
     #[doc(hidden)]
     pub fn state_machine<D: ReplicatedData>(name: RegionName, data: D) -> Self {
         let id = GroupId::of_state_machine(name.as_str());

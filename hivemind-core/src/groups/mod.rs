@@ -5,8 +5,8 @@
 //!   first node of a cluster bootstraps them.
 //! - The groups of *regions* come and go with the events of the cluster (`RegionLifecycle`). The
 //!   control plane chooses their voters. The first ones bootstrap the group together, so it decides
-//!   nothing before a majority of them runs. Their content is records, or the state machine of a
-//!   program (`state_machines`).
+//!   nothing before a majority of them runs. Their content is records, or the state machine of an
+//!   application (`state_machines`).
 //!
 //! The leader of each group adds and removes voters until they are the wanted ones. The membership
 //! of a node does not end while a group still needs its vote (`Overview::needed_voters`).
@@ -126,13 +126,13 @@ pub(crate) enum GroupsOutput {
     /// The leader lacks entries that this node has applied, because the disks of other voters have
     /// lost them.
     OtherHistory,
-    /// The answer to a read of the driver. If it is confirmed, the data on this node is up to date
-    /// for the read.
+    /// The response to a read of the driver. If it is confirmed, the data on this node is up to
+    /// date for the read.
     Read {
         request: RequestId,
         is_confirmed: bool,
     },
-    /// The answer to a query of the driver. `None`: no voter could answer.
+    /// The response to a query of the driver. `None`: no voter could respond.
     Answer {
         request: RequestId,
         answer: Option<Bytes>,
@@ -145,7 +145,7 @@ pub(crate) struct Groups {
     groups: BTreeMap<GroupId, Group>,
     /// By their fixed ids.
     programs: BTreeMap<GroupId, Program>,
-    /// Answers to requests about groups that do not exist.
+    /// Responses to requests about groups that do not exist.
     refusals: VecDeque<GroupsOutput>,
     /// The groups that [`Groups::process`] must process.
     changed: BTreeSet<GroupId>,
@@ -254,7 +254,7 @@ impl Groups {
             && self.groups.get(&id).is_some_and(Group::is_leader)
     }
 
-    /// Asks the leader of a group to let `target` lead. There is no answer.
+    /// Asks the leader of a group to let `target` lead. There is no response.
     pub(crate) fn request_leader(&self, id: GroupId, target: NodeId, ctx: &mut Context<'_>) {
         if !self.environment.access_rules.has_feature(feature::SITES) {
             return;
@@ -287,7 +287,7 @@ impl Groups {
         }
     }
 
-    /// Passes a message about the comparison of copies to the replica.
+    /// Passes a message about the comparison of replicas to the replica.
     pub(crate) fn handle_comparison(
         &mut self,
         from: NodeId,
@@ -347,7 +347,7 @@ impl Groups {
         stopped
     }
 
-    /// Updates the voters and learners of the control plane, and the rights of all requests.
+    /// Updates the voters and learners of the control plane, and the permissions of all requests.
     pub(crate) fn set_cluster_state(&mut self, cluster_state: &ClusterState) {
         self.environment.access_rules = AccessRules::of(cluster_state);
         self.leader_preferences.update(cluster_state);
@@ -538,8 +538,8 @@ impl Groups {
         self.changed.insert(id);
     }
 
-    /// Starts a linearizable read, which needs a copy of the data on this node. The answer follows
-    /// once as [`GroupsOutput::Read`].
+    /// Starts a linearizable read, which needs a replica on this node. The response follows once as
+    /// [`GroupsOutput::Read`].
     pub(crate) fn read(&mut self, request: RequestId, id: GroupId, ctx: &mut Context<'_>) {
         let id = self.current(id);
         let Some(group) = self.groups.get_mut(&id) else {
@@ -552,8 +552,8 @@ impl Groups {
         self.changed.insert(id);
     }
 
-    /// Asks about the data of a group: on this node if it has a copy, otherwise on a voter. The
-    /// answer follows once as [`GroupsOutput::Answer`].
+    /// Asks about the data of a group: on this node if it has a replica, otherwise on a voter. The
+    /// response follows once as [`GroupsOutput::Answer`].
     pub(crate) fn query(
         &mut self,
         request: RequestId,
@@ -583,7 +583,7 @@ impl Groups {
         self.changed.insert(id);
     }
 
-    /// Repeats requests that were not answered, and gives up those whose timeout is over.
+    /// Retries requests that got no response, and gives up those whose timeout is over.
     pub(crate) fn expire_requests(&mut self, ctx: &mut Context<'_>) {
         for (&id, group) in &mut self.groups {
             group.serve(|requests, parts| requests.expire(ctx.now.time, parts, ctx));
@@ -596,8 +596,8 @@ impl Groups {
         !self.changed.is_empty()
     }
 
-    /// Processes everything that was handled since the last call. One message, write and answer can
-    /// then cover several proposals.
+    /// Processes everything that was handled since the last call. One message, write and response
+    /// can then cover several proposals.
     pub(crate) fn process(&mut self, ctx: &mut Context<'_>) {
         for id in std::mem::take(&mut self.changed) {
             if let Some(group) = self.groups.get_mut(&id) {

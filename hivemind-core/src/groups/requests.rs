@@ -1,13 +1,13 @@
 //! Routes the requests to one group between the driver, the channel and the replica of this node.
 //!
 //! Any member can use a group, but only voters and learners have its data, and their replicas may
-//! be partitioned or stalled. So each query must find a node that can answer it:
+//! be partitioned or stalled. So each query must find a node that can respond to it:
 //!
 //! | this node | a query goes |
 //! |---|---|
 //! | has a replica that hears the leader, and is not stalled | to that replica; to the leader if it is about a wait queue |
 //! | has no such replica | through the channel to another voter |
-//! | gets no answer from other voters | to its own replica after all, unless it is linearizable |
+//! | gets no response from other voters | to its own replica after all, unless it is linearizable |
 //!
 //! # Linearizable queries
 //!
@@ -53,7 +53,7 @@ enum Confirmation {
     Driver(RequestId),
     /// For [`Requests::confirming`].
     Queries,
-    /// Finds out whether other voters answer again.
+    /// Finds out whether other voters respond again.
     Probe,
 }
 
@@ -82,7 +82,7 @@ impl GroupParts<'_> {
         }
     }
 
-    /// Whether this node has a working replica of a program's state, and that has a leader.
+    /// Whether this node has a working replica of an application's state, and that has a leader.
     fn runs_program(&self, ctx: &Context<'_>) -> bool {
         let status = &self.replica.status;
         let ticks = status
@@ -134,7 +134,7 @@ pub(super) struct Requests {
     /// When that has started. It stays until the confirmation ends, even without queries, because
     /// it cannot serve later ones.
     confirming_since: Option<Time>,
-    /// No other voter has answered the last query of this node, or has sent anything since.
+    /// No other voter has responded to the last query of this node, or has sent anything since.
     pub(super) is_alone: bool,
     is_probing: bool,
 }
@@ -273,7 +273,7 @@ impl Requests {
                 }
             }
             Request::AboutQueries { numbers, lane } => {
-                // No status may overtake an answer that is ready.
+                // No status may overtake a response that is ready.
                 self.readers.flush(parts.group, ctx);
                 // Otherwise, the reader would take a slow query to each voter.
                 if let Some(ticked_at) = parts.replica.status.program_ticked_at {
@@ -341,7 +341,7 @@ impl Requests {
         parts: &mut GroupParts<'_>,
         ctx: &mut Context<'_>,
     ) {
-        // A voter that is cut off would never have news.
+        // A voter that is partitioned would never have news.
         let answer = match answer {
             Some(answer) if parts.can_decide(ctx) => Some(answer),
             Some(_) | None => None,
@@ -452,7 +452,7 @@ impl Requests {
             .on_leader_elected(&parts.voters(&mut self.choice, ctx), ctx);
     }
 
-    /// Starts a linearizable read, which needs a copy of the data on this node.
+    /// Starts a linearizable read, which needs a replica on this node.
     pub(super) fn read(
         &mut self,
         request: RequestId,
@@ -468,7 +468,7 @@ impl Requests {
         }
     }
 
-    /// Asks about the data of the group. The answer follows once as [`GroupsOutput::Answer`].
+    /// Asks about the data of the group. The response follows once as [`GroupsOutput::Answer`].
     pub(super) fn query(
         &mut self,
         request: RequestId,
@@ -497,7 +497,7 @@ impl Requests {
         }
     }
 
-    /// The replica of this node could not answer a query of the driver. All voters are asked in
+    /// The replica of this node could not respond to a query of the driver. All voters are asked in
     /// turns.
     pub(super) fn ask_others(
         &mut self,
@@ -516,7 +516,7 @@ impl Requests {
         );
     }
 
-    /// Answers a query from the data of this node.
+    /// Responds to a query from the data of this node.
     fn ask(
         &mut self,
         requester: Asker,
@@ -548,7 +548,7 @@ impl Requests {
         }
     }
 
-    /// Passes an answer of this node to the origin of the query.
+    /// Passes a response of this node to the origin of the query.
     pub(super) fn answer(
         &mut self,
         requester: Asker,
@@ -571,7 +571,8 @@ impl Requests {
         }
     }
 
-    /// Handles the position that the copy of this node must reach before a read is answered.
+    /// Handles the position that the replica of this node must reach before a read gets its
+    /// response.
     pub(super) fn on_read_index(
         &mut self,
         id: ProposalId,

@@ -1,8 +1,8 @@
 //! Lets the leader of a region find the failed hosts of its site, so that their sessions also end
-//! while the site is cut off.
+//! while the site is partitioned.
 //!
-//! Each leader starts at zero, because it may itself have been cut off as a follower. It does not
-//! count its own pauses.
+//! Each leader starts at zero, because it may itself have been partitioned as a follower. It does
+//! not count its own pauses.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -49,7 +49,7 @@ pub(crate) enum AfterWrite {
         /// The node's id at that time. Its membership may have ended since.
         node: NodeId,
     },
-    /// The control plane's log of a new generation is on disk. The request is answered then.
+    /// The control plane's log of a new generation is on disk. The request gets its response then.
     GenerationBegun {
         log: Box<RecoveredRaftLog>,
         request: Option<RequestId>,
@@ -84,7 +84,7 @@ impl EffectQueue {
         self.effects.pop_front()
     }
 
-    /// Answers a request of the driver.
+    /// Responds to a request of the driver.
     pub(crate) fn reply(&mut self, request: RequestId, reply: Reply) {
         self.push(Effect::Reply { request, reply });
     }

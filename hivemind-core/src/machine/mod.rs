@@ -5,12 +5,12 @@
 //!
 //! 1. Create the machine from the data on disk ([`Machine::new`]).
 //! 2. Report everything that happens with [`Machine::handle_input`], together with the time.
-//! 3. Carry out the effects in their order, until there are none ([`Machine::poll_effect`]). Answer
-//!    `Store` with `Stored` when the writes are durable. Nothing else needs to wait: the machine
-//!    holds back frames that depend on a write.
+//! 3. Carry out the effects in their order, until there are none ([`Machine::poll_effect`]).
+//!    Respond to `Store` with `Stored` when the writes are durable. Nothing else needs to wait: the
+//!    machine holds back frames that depend on a write.
 //! 4. Call [`Machine::handle_input`] with `Timeout` at [`Machine::poll_timeout`]. Only this fires
 //!    timers. Early and additional calls are harmless. First report all frames that have arrived,
-//!    so that the machine does not mistake an unread answer for silence.
+//!    so that the machine does not mistake an unread response for silence.
 //! 5. After `Halt`, report nothing more.
 //!
 //! A driver with threads should also offer them to the regions ([`Machine::use_workers`]).
@@ -37,7 +37,8 @@ macro_rules! context {
     };
 }
 
-/// The [`OwnMembership`](hivemind_membership::admission::own_membership::OwnMembership) of a [`Machine`].
+/// The [`OwnMembership`](hivemind_membership::admission::own_membership::OwnMembership) of a
+/// [`Machine`].
 macro_rules! own_membership {
     ($machine:expr) => {
         hivemind_membership::admission::own_membership::OwnMembership {
@@ -220,8 +221,8 @@ impl Machine {
     /// then [`Machine::poll_timeout`]. If several inputs are waiting, handle them first: their
     /// effects are then fewer.
     ///
-    /// Returns the answer that the documentation of the input names. A machine that has stopped
-    /// answers nothing.
+    /// Returns the response that the documentation of the input names. A machine that has stopped
+    /// responds to nothing.
     pub fn handle_input(&mut self, input: MachineInput, now: Now) -> Option<InputAnswer> {
         self.now = Now {
             time: self.now.time.max(now.time),
@@ -495,8 +496,8 @@ impl Machine {
         answer
     }
 
-    /// Lets workers apply the commands of regions and other Raft groups, answer their queries and
-    /// encode their snapshots. Otherwise, the machine does that itself, and detects no failures
+    /// Lets workers apply the commands of regions and other Raft groups, respond to their queries
+    /// and encode their snapshots. Otherwise, the machine does that itself, and detects no failures
     /// meanwhile. Call this before the first input.
     pub fn use_workers(&mut self, workers: Arc<dyn Workers>) {
         self.groups.set_worker_context(WorkerContext {
@@ -571,7 +572,7 @@ impl Machine {
         self.roles.statuses()
     }
 
-    /// Answers requests of operators.
+    /// Responds to requests of operators.
     pub fn queries(&self) -> Queries<'_> {
         Queries {
             control: self.control.as_deref(),

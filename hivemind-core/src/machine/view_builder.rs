@@ -23,10 +23,10 @@ type ConfigMap = OrdMap<NodeId, Arc<SignedConfig>>;
 pub(super) struct ViewBuilder {
     /// What has changed since the current view.
     pub(super) changed: ViewChanges,
-    /// What programs have registered for other hosts.
+    /// What applications have registered for other hosts.
     registered: OrdMap<NodeId, Bytes>,
     nearest_sites: Arc<[Option<SiteName>]>,
-    /// Whether `nearest_sites` has all sites that answer.
+    /// Whether `nearest_sites` has all sites that respond.
     pub(super) has_site_order: bool,
     home_voters: OrdMap<NodeId, NodeId>,
     overdue_restarts: OrdSet<NodeId>,

@@ -16,7 +16,7 @@ pub struct CopyProgress {
     pub missing_records: u64,
 }
 
-/// What a node answers about its copy in a survey.
+/// What a node reports about its copy in a survey.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CopyReport {
     /// `None` unless a transfer or repair is going on.

@@ -1,5 +1,5 @@
-//! The client of a Raft group: sends this node's proposals and reads to a voter, and repeats them
-//! until they are answered or their timeout is over. That suits small requests. The commands and
+//! The client of a Raft group: sends this node's proposals and reads to a voter, and retries them
+//! until they get a response or their timeout is over. That suits small requests. The commands and
 //! queries of regions have a channel instead.
 
 use std::collections::BTreeMap;
@@ -14,9 +14,9 @@ use crate::injected_bug::InjectedBug;
 use crate::time::Time;
 use crate::wire::command::Proposal;
 
-/// A voter that has not answered for this long may have failed. Another voter is asked.
+/// A voter that has not responded for this long may have failed. Another voter is asked.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(250);
-/// If there is no leader, the request is repeated after this time.
+/// If there is no leader, the request is retried after this time.
 pub(crate) const ELECTION_DELAY: Duration = Duration::from_millis(200);
 
 /// The time within which a working voter responds.
@@ -36,7 +36,7 @@ pub(crate) struct Attempts {
     /// At least one attempt went through this node's own voter, which may propose what only voters
     /// may.
     pub(crate) sent_as_voter: bool,
-    /// An earlier attempt was not answered in time. It may have been appended to the log.
+    /// An earlier attempt got no response in time. It may have been appended to the log.
     pub(crate) may_be_appended: bool,
 }
 
@@ -76,7 +76,7 @@ impl Attempts {
         );
     }
 
-    /// The last attempt was answered with a temporary refusal.
+    /// The last attempt got a temporary refusal.
     fn postpone(&mut self, timer: &mut NextCheck, ctx: &mut Context<'_>) {
         self.awaits_response = false;
         self.schedule(ELECTION_DELAY, timer, ctx);
@@ -118,7 +118,7 @@ pub(crate) struct PendingProposal<C, T> {
     pub(crate) tag: T,
     deadline: Time,
     attempts: Attempts,
-    /// Whether to repeat it. Once it may be in the log, all attempts have the same id, so it is
+    /// Whether to retry it. Once it may be in the log, all attempts have the same id, so it is
     /// applied only once.
     is_repeatable: bool,
 }
@@ -311,7 +311,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     /// The next request that must be sent, possibly again. `voters` returns the voters that are
     /// probably reachable, or `None` if this node is a voter or learner itself. Its argument says
-    /// that the last attempt was not answered: then a voter asks others too, because it may not
+    /// that the last attempt got no response: then a voter asks others too, because it may not
     /// reach the leader.
     pub(crate) fn next_request(
         &mut self,
@@ -387,15 +387,15 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         Some((RequestTarget::Voter(voter), request))
     }
 
-    /// Makes all requests without an answer due again. A new leader was elected, and the former one
-    /// may have lost them.
+    /// Makes all requests without a response due again. A new leader was elected, and the former
+    /// one may have lost them.
     pub(crate) fn on_leader_elected(&mut self, now: Time) {
         let proposals = self
             .proposals
             .values_mut()
             .map(|pending| &mut pending.attempts);
         let reads = self.reads.values_mut().map(|read| &mut read.attempts);
-        // Requests that must not be repeated have no time for it.
+        // Requests that must not be retried have no time for it.
         for attempts in proposals
             .chain(reads)
             .filter(|attempts| attempts.retry_at.is_some())
@@ -407,8 +407,8 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         self.first_due = 0;
     }
 
-    /// Whether a request without an answer was sent to another voter. Then the client handles the
-    /// answer, even if this node is a voter too.
+    /// Whether a request without a response was sent to another voter. Then the client handles the
+    /// response, even if this node is a voter too.
     pub(crate) fn has_asked_others(&self, id: ProposalId) -> bool {
         let proposal = self
             .proposals
@@ -419,7 +419,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
     }
 
     /// Remembers the voter that decided a request, which is probably the leader. Forgets it if it
-    /// could not decide one. An answer may arrive again through another voter, which does not
+    /// could not decide one. A response may arrive again through another voter, which does not
     /// count.
     pub(crate) fn note_response(&mut self, from: NodeId, id: ProposalId, is_decided: bool) {
         if !self.proposals.contains_key(&id.counter) && !self.reads.contains_key(&id.counter) {
@@ -450,7 +450,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         }
         pending.attempts.may_be_appended |= status == ProposalStatus::Unknown;
         pending.attempts.postpone(&mut self.next_check, ctx);
-        // A refusal may arrive twice, on two ways. The late copy must not count as the answer to
+        // A refusal may arrive twice, on two ways. The late copy must not count as the response to
         // the next attempt, which may be in the log.
         if !pending.may_be_appended() {
             pending.proposal.id = self.next_id(ctx);
@@ -459,7 +459,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
         None
     }
 
-    /// Handles the answer to a read. Without an index, the read is repeated, or given up if
+    /// Handles the response to a read. Without an index, the read is retried, or given up if
     /// `must_give_up` is set. Returns a read that is given up.
     pub(crate) fn on_read_index(
         &mut self,
@@ -553,7 +553,7 @@ mod tests {
         }
     }
 
-    /// Answers a proposal, and waits until it is due again.
+    /// Responds to a proposal, and waits until it is due again.
     fn answer(client: &mut Client, id: ProposalId, status: ProposalStatus, test: &mut TestContext) {
         assert!(client.on_outcome(id, |_| status, &mut test.ctx()).is_none());
         test.now.time = test.now.time + ELECTION_DELAY;

@@ -1,5 +1,5 @@
-//! The inputs and methods with which released programs change a machine. [`MachineInput`] replaces
-//! them.
+//! The inputs and methods with which released applications change a machine. [`MachineInput`]
+//! replaces them.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub enum Input {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered
+    /// None of a peer's addresses has responded for 1.2 s. This counts like several unanswered
     /// pings. Reported once per attempt to connect, which may continue.
     DialUnanswered {
         /// The key of the peer.
@@ -87,7 +87,7 @@ pub enum Input {
         /// All addresses of seeds. They replace the known ones.
         addresses: Vec<SocketAddr>,
     },
-    /// Programs have registered something else for these hosts. See
+    /// Applications have registered something else for these hosts. See
     /// [`View::registered`](crate::view::View::registered).
     Registered {
         /// The new value for each host. `None`: nothing is registered any more.
@@ -116,14 +116,14 @@ pub enum Input {
         /// The command.
         command: GroupRequest,
     },
-    /// Starts a linearizable read of a group's data, of which this node must have a copy.
+    /// Starts a linearizable read of a group's data, of which this node must have a replica.
     ReadGroup {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
         /// The group.
         group: GroupId,
     },
-    /// Asks about a group's data. A node without a copy of the data asks a voter.
+    /// Asks about a group's data. A node without a replica asks a voter.
     QueryGroup {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
@@ -131,7 +131,7 @@ pub enum Input {
         group: GroupId,
         /// The query.
         query: GroupRequest,
-        /// Whether the answer must include everything that was committed before the query.
+        /// Whether the response must include everything that was committed before the query.
         is_linearizable: bool,
     },
     /// Waits until all voters have applied the events up to an index, but not for long.
@@ -169,15 +169,15 @@ pub enum Input {
         /// `None`: the request has the permissions of the node.
         credential: Option<PresentedSecret>,
     },
-    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has
-    /// ended.
+    /// The executor responds to an [`Effect::Order`](crate::machine::Effect::Order), or its command
+    /// has ended.
     RunProgress {
         /// The report for the voters.
         report: RunReport,
     },
-    /// Answers [`Effect::ReadOutput`](crate::machine::Effect::ReadOutput).
+    /// Responds to [`Effect::ReadOutput`](crate::machine::Effect::ReadOutput).
     Output {
-        /// The request that the executor has answered.
+        /// The request to which the executor has responded.
         request: OutputRequest,
         /// `None`: this host has no such output.
         chunk: Option<OutputChunk>,

@@ -1,8 +1,8 @@
 //! What becomes of the turns whose hosts are absent.
 //!
 //! After a short time, the leader marks such a turn, so that other deploys go on. Its own run waits
-//! for the host. A reboot must not wait for long: it would surprise the operator hours later, and so
-//! would the remaining turns after a host that took hours to return.
+//! for the host. A reboot must not wait for long: it would surprise the operator hours later, and
+//! so would the remaining turns after a host that took hours to return.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -17,7 +17,7 @@ pub(super) const REBOOT: &str = "rolling-reboot";
 pub struct AllowRule {
     /// The method. `None`: all.
     pub method: Option<MethodName>,
-    /// The public half of the signing key.
+    /// The public key of the signer.
     pub key: PublicKey,
 }
 
@@ -64,7 +64,7 @@ pub fn allowed_keys<'a>(
         .map(|rule| rule.key)
 }
 
-/// Whether a key has the permission [`ROLLOUT`] or [`REBOOT`]. A key that may run any program has
+/// Whether a key has the permission [`ROLLOUT`] or [`REBOOT`]. A key that may run any command has
 /// both. A key for one narrow method, such as a backup, must not be able to stop services.
 pub(super) fn allows(rules: &[AllowRule], key: PublicKey, permission: &str) -> bool {
     let is_sufficient =

@@ -6,7 +6,7 @@
 //!
 //! 1. The control plane marks the name as *vacated*. No voter sends a step to such a name.
 //! 2. The leader of the region commits an update that ends the open targets with this name. After
-//!    that, its copy has all earlier runs.
+//!    that, its replica has all earlier runs.
 //! 3. If no such target is left, it tells the control plane to remove the mark.
 
 use imbl::OrdMap;

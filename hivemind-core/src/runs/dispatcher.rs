@@ -1,7 +1,7 @@
 //! On a voter: sends each open target its next step until the region has its result, and proposes
 //! the reports of the targets in batches.
 //!
-//! Nothing here is durable. Each voter computes the steps from its copy of the region, so any of
+//! Nothing here is durable. Each voter computes the steps from its replica of the region, so any of
 //! them can fail at any time. The voters share the neighborhoods for the first attempt of a step,
 //! and the leader sends all further ones. A host of a ship gets all its steps from its home voter.
 
@@ -33,19 +33,19 @@ use crate::wire::run::{End, MethodName, Progress, RunId, RunReport, TargetResult
 use crate::wire::run_order::{SignedReport, SignedStep, Step};
 use crate::wire::target_tree::TargetTree;
 
-/// A step is repeated after this time, and later after twice and four times as long. This also
+/// A step is retried after this time, and later after twice and four times as long. This also
 /// fetches results that were lost.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The same while a command runs on a ship, whose link may be metered. The host sends its result
 /// without a step.
 const RETRY_DELAY_ABOARD: Duration = Duration::from_secs(8);
-/// The delay between the later offers while a host of a ship fetches the file. It answers by itself
-/// when it has that. A cut may have swallowed all earlier offers, so one must fit into a short
-/// contact.
+/// The delay between the later offers while a host of a ship fetches the file. It responds
+/// unprompted when it has that. A cut may have swallowed all earlier offers, so one must fit into a
+/// short contact.
 const FETCHING_DELAY: Duration = Duration::from_secs(12);
 /// Up to this many steps for one neighborhood need no relay.
 const MAX_DIRECT: usize = 3;
-/// After this many attempts without an answer, the next target gets the offer too.
+/// After this many attempts without a response, the next target gets the offer too.
 const MAX_EXCLUSIVE_OFFERS: u32 = 2;
 /// The pause between two rounds grows by this time for each open target. So the work and the
 /// proposals for a large run come in batches.
@@ -240,7 +240,7 @@ impl Dispatcher {
         }
     }
 
-    /// The last proposal has an outcome. If it failed, the repeated steps fetch the reports again.
+    /// The last proposal has an outcome. If it failed, the retried steps fetch the reports again.
     pub(crate) fn handle_outcome(&mut self, is_committed: bool, ctx: &mut Context<'_>) {
         self.is_proposing = false;
         self.departures = match self.departures {
@@ -263,8 +263,8 @@ impl Dispatcher {
         Some(last)
     }
 
-    /// Sends the steps that are due. Returns an operation to propose. [`Dispatcher::handle_outcome`]
-    /// must follow that.
+    /// Sends the steps that are due. Returns an operation to propose.
+    /// [`Dispatcher::handle_outcome`] must follow that.
     pub(crate) fn handle_timer(
         &mut self,
         view: VoterView<'_>,
@@ -386,7 +386,7 @@ impl Dispatcher {
                     next: now + delay,
                 };
             }
-            // A host that fetches a file answers only when it has all of it.
+            // A host that fetches a file responds only when it has all of it.
             let ignores_offers =
                 step == Step::Offer && attempts.count > absences::MAX_OFFERS && spec.file.is_none();
             if ignores_offers && is_reboot(spec) && view.leader == ctx.node {

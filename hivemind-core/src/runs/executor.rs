@@ -198,7 +198,7 @@ impl Executor {
                 .settings
                 .has_bug(InjectedBug::InterruptedCommandRepeated);
         let result = match (order.step, check_expiry(&order, now)) {
-            // The voter repeats the step.
+            // The voter retries the step.
             (Step::Start { .. }, Ok(())) if may_start && self.active.len() >= MAX_ACTIVE => return,
             (Step::Start { .. }, Ok(())) if may_start => return self.start(order, starts),
             (Step::Start { .. }, Err(reason)) => not_started(End::Refused, reason),

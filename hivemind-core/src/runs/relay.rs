@@ -1,7 +1,7 @@
 //! Passes the steps of runs from a voter to this member and its neighbors, and their reports back.
 //!
 //! Steps and reports are signed. So a relay can delay or drop them, and nothing else. The voter
-//! then repeats the step through another member.
+//! then retries the step through another member.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ pub(crate) struct Relay {
     /// By the nonce of a run: the member that passed on the last step for this node, and the voter
     /// that sent it.
     routes: BoundedMap<u128, (NodeId, NodeId), MAX_ROUTES>,
-    /// The last steps that other members passed on. A member that repeats one must not draw the
+    /// The last steps that other members passed on. A member that retries one must not draw the
     /// reports to itself.
     relayed: BoundedMap<Digest256, (), MAX_ROUTES>,
     /// Reports that wait to be sent, by voter.
@@ -132,8 +132,8 @@ impl Relay {
         }))
     }
 
-    /// Sends a report of this node back. If no step has arrived since its start, the answer to the
-    /// next one does that.
+    /// Sends a report of this node back. If no step has arrived since its start, the response to
+    /// the next one does that.
     pub(crate) fn report(&mut self, report: RunReport, ctx: &mut Context<'_>) {
         let Some(&(relay, voter)) = self.routes.get(&report.nonce) else {
             return;

@@ -1,12 +1,12 @@
-//! Asks a voter about hosts and output, and answers such requests on a voter.
+//! Asks a voter about hosts and output, and responds to such requests on a voter.
 //!
 //! Output passes through a voter, because only voters know the grants of all hosts and reach all of
 //! them. It is never stored there. For a target on a ship, that voter asks the home voter of the
 //! target.
 //!
 //! The requester does not know the link between the voter and the target, so it may give up too
-//! early. It then repeats the request under the same number. The target does not send that output
-//! again while it is on its way, and the late answer counts.
+//! early. It then retries the request under the same number. The target does not send that output
+//! again while it is on its way, and the late response counts.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -30,7 +30,7 @@ use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, HostSelector, SITE_LABEL};
 use crate::wire::run_order::{KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse};
 
-/// A request without an answer after this time has failed, if the link to the voter is fast.
+/// A request without a response after this time has failed, if the link to the voter is fast.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The size above which a list gets no further hosts, in bytes.
 const MAX_LIST_BYTES: usize = 512 << 10;
@@ -66,10 +66,10 @@ pub(crate) struct ForwardedRequest {
     question: RunQuestion,
 }
 
-/// The requests of this node that have no answer yet, and its answers that may be on their way.
+/// The requests of this node that have no response yet, and its responses that may be on their way.
 #[derive(Debug, Default)]
 pub(crate) struct RunRequests {
-    /// By a random number, so that no other member can answer in the name of a target.
+    /// By a random number, so that no other member can respond in the name of a target.
     pending: BTreeMap<u64, PendingRequest>,
     /// By requester and number: the voter that a large chunk was sent to, and when.
     sent_chunks: BoundedMap<(NodeId, u64), (NodeId, Time), MAX_SENT_CHUNKS>,
@@ -83,7 +83,7 @@ struct PendingRequest {
     credential: Option<PresentedSecret>,
     voter: NodeId,
     asked_at: Time,
-    /// The driver's calls that share the answer. Empty after the request has failed.
+    /// The driver's calls that share the response. Empty after the request has failed.
     requests: Vec<RequestId>,
     /// When the timer that counts is due.
     check_at: Time,
@@ -136,8 +136,8 @@ impl RunRequests {
         );
     }
 
-    /// Asks the home voter of a target, with the same credential. This voter has checked the rights
-    /// of the requester.
+    /// Asks the home voter of a target, with the same credential. This voter has checked the
+    /// permissions of the requester.
     pub(crate) fn pass_on(
         &mut self,
         forwarded: ForwardedRequest,
@@ -150,7 +150,7 @@ impl RunRequests {
             number,
             question,
         } = forwarded;
-        // The target knows the number, and must not draw the answer to itself.
+        // The target knows the number, and must not draw the response to itself.
         if self
             .passed_on
             .get(&number)
@@ -175,7 +175,7 @@ impl RunRequests {
         self.passed_on.get(&number).copied()
     }
 
-    /// Removes a request that was answered. Returns the driver's calls that wait for it.
+    /// Removes a request that got its response. Returns the driver's calls that wait for it.
     pub(crate) fn finish(&mut self, number: u64) -> Vec<RequestId> {
         self.pending
             .remove(&number)
@@ -267,8 +267,8 @@ pub(crate) fn send_response(
     );
 }
 
-/// Answers a request of the member `requester`, or passes it to the target. `enrolled` returns the
-/// admitted hosts. The result is for [`RunRequests::pass_on`].
+/// Responds to a request of the member `requester`, or passes it to the target. `enrolled` returns
+/// the admitted hosts. The result is for [`RunRequests::pass_on`].
 pub(crate) fn answer_request(
     (requester, number): (NodeId, u64),
     question: RunQuestion,

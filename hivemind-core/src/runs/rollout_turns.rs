@@ -52,7 +52,8 @@ struct UrgentRollout<'a> {
 }
 
 impl UrgentRollout<'_> {
-    /// Whether this is a rollback that competes with an earlier rollout for the queues of the hosts.
+    /// Whether this is a rollback that competes with an earlier rollout for the queues of the
+    /// hosts.
     fn overtakes(&self, run: &Run, rollout: &Rollout) -> bool {
         let own = self.run.summary();
         let other = run.summary();

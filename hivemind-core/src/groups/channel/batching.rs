@@ -1,9 +1,9 @@
 //! Decides how long calls wait for further ones, to share a batch with them.
 //!
 //! Calls leave at once, because the leader joins the batches of all nodes. Only a burst waits, for
-//! the next answer.
+//! the next response.
 //!
-//! The exception is a crowd of callers *in step*: each calls again as soon as it has its answer.
+//! The exception is a crowd of callers *in step*: each calls again as soon as it has its response.
 //! They are fastest in one batch, so they wait for each other. A node tries that when it has many
 //! calls, and stops as soon as its callers turn out to be independent.
 
@@ -11,10 +11,10 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// This many batches may leave between two answers. Each further one would cost more than it saves,
-/// and use up the window of a slow link.
+/// This many batches may leave between two responses. Each further one would cost more than it
+/// saves, and use up the window of a slow link.
 const EARLY_BATCHES: u32 = 3;
-/// A batch on a fast network is usually answered within this time, also under load.
+/// A batch on a fast network usually gets its response within this time, also under load.
 const ANSWER_TIME: Duration = Duration::from_millis(4);
 /// The smallest number of callers that wait for each other. One in this many may be out of step.
 const CROWD: u32 = 8;
@@ -35,7 +35,7 @@ const MAX_WAIT: Duration = Duration::from_millis(8);
 pub(super) struct Batching {
     /// The number of calls since the last batch.
     waiting: u32,
-    /// The number of calls whose answers are expected soon.
+    /// The number of calls whose responses are expected soon.
     unanswered: u32,
     /// When the last batch left.
     sent_at: Time,
@@ -50,11 +50,11 @@ pub(super) struct Batching {
 /// What the callers have done since the last batch.
 #[derive(Debug, Default)]
 struct Crowd {
-    /// The number of callers that have got an answer, and have not called again.
+    /// The number of callers that have got a response, and have not called again.
     returning: u32,
     /// After this time, they are not expected any more.
     returned_by: Time,
-    /// The number of calls that have followed no answer.
+    /// The number of calls that have followed no response.
     unexpected: u32,
     /// The number of earlier batches in a row that were out of step.
     failures: u32,
@@ -95,7 +95,7 @@ impl Batching {
         }
     }
 
-    /// One call has got its answer.
+    /// One call has got its response.
     pub(super) fn on_answer(&mut self, now: Time) {
         if self.unanswered.saturating_add(self.waiting) >= CROWD && now >= self.next_probe {
             self.crowd.get_or_insert_default();
@@ -150,7 +150,7 @@ mod tests {
         batches
     }
 
-    /// Answers all calls that have left, and returns their number.
+    /// Responds to all calls that have left, and returns their number.
     fn answer(batching: &mut Batching) -> u32 {
         let calls = batching.unanswered;
         for _ in 0..calls {

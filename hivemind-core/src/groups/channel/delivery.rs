@@ -1,11 +1,11 @@
-//! Tracks one request, and decides what to do while its answer is missing.
+//! Tracks one request, and decides what to do while its response is missing.
 //!
 //! | state | event | next step |
 //! |---|---|---|
 //! | unsent | it is due | send the body |
-//! | sent | no answer in time | ask for the status, ahead of large frames |
+//! | sent | no response in time | ask for the status, ahead of large frames |
 //! | sent | the voter does not work on it | ask for the status behind the large frames |
-//! | behind bulk | the voter still does not work on it | the body or the answer is lost: repeat it |
+//! | behind bulk | the voter still does not work on it | the body or the response is lost: retry it |
 //! | sent | status requests get no response | the voter is silent: ask another one |
 //! | any | the voter refuses | it is unsent again |
 //!
@@ -74,7 +74,7 @@ pub(super) enum Step {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     Nothing,
-    /// The request or its answer is on its way, or lost. A status request behind the large frames
+    /// The request or its response is on its way, or lost. A status request behind the large frames
     /// will tell.
     Unclear,
     Lost,
@@ -124,7 +124,7 @@ impl Delivery {
         self.is_sent && self.unanswered > 1
     }
 
-    /// The voter may need the time `processing_time` for the answer itself.
+    /// The voter may need the time `processing_time` for the response itself.
     pub(super) fn on_sent(&mut self, voter: NodeId, processing_time: Duration, ctx: &Context<'_>) {
         self.voter = Some(voter);
         self.is_sent = true;

@@ -3,7 +3,7 @@
 //! A node that gets no outcome retries its batch, perhaps at a new leader, and Raft may commit both
 //! attempts. This filter plays the part of client sessions (Ongaro's thesis, section 6.3).
 //!
-//! Each batch names the earlier ones that its sender may still repeat. So the filter has a few
+//! Each batch names the earlier ones that its sender may still retry. So the filter has a few
 //! outcomes for each sender, at any rate.
 //!
 //! A batch goes from [`Seen::Never`] to [`Seen::Applied`] to [`Seen::Closed`], and may skip the

@@ -1,9 +1,9 @@
 //! On a voter: repeats the waits of ships until there is news. Each repetition is an ordinary
-//! query, with the rights of that moment.
+//! query, with the permissions of that moment.
 //!
-//! A watch is *held* until its answer leaves, and then *unconfirmed* until the ship ends it.
-//! Reminders tell the ship of a lost answer. Both states have a time limit, so a ship that is gone
-//! leaves nothing behind.
+//! A watch is *held* until its response leaves, and then *unconfirmed* until the ship ends it.
+//! Reminders tell the ship of a lost response. Both states have a time limit, so a ship that is
+//! gone leaves nothing behind.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -20,19 +20,19 @@ use crate::node_message::channel::{Lane, Response, Status};
 use crate::raft::client::NextCheck;
 use crate::time::Time;
 
-/// After this time, a watch gets its idle answer. The ship may be gone.
+/// After this time, a watch gets its idle response. The ship may be gone.
 pub(super) const WATCH_TIME: Duration = Duration::from_mins(10);
 /// Further watches end like ordinary queries.
 const MAX_WATCHES: usize = 65_536;
-/// A ship would take a lost answer for a lack of news. So it gets reminders until it confirms the
+/// A ship would take a lost response for a lack of news. So it gets reminders until it confirms the
 /// end, or must have noticed the outage.
 const REMINDERS: u32 = 8;
 const REMINDER_INTERVAL: Duration = Duration::from_secs(5);
-/// The maximum size of a query that waits, and of an idle answer, in bytes.
+/// The maximum size of a query that waits, and of an idle response, in bytes.
 const MAX_BYTES: usize = 8 << 10;
 
-/// The query with which a reader goes on waiting after this answer. `None` if the query does not
-/// wait, or the answer has news.
+/// The query with which a reader goes on waiting after this response. `None` if the query does not
+/// wait, or the response has news.
 pub(super) fn next_wait(query: &GroupRequest, answer: &[u8]) -> Option<GroupRequest> {
     if query.body.len() > MAX_BYTES || answer.len() > MAX_BYTES {
         return None;
@@ -82,7 +82,7 @@ struct HeldWatch {
 #[derive(Default)]
 pub(crate) struct HeldWatches {
     held: BTreeMap<ProposalId, HeldWatch>,
-    /// The watches that are answered, with the number of rounds of reminders since.
+    /// The watches that got their response, with the number of rounds of reminders since.
     unconfirmed: BTreeMap<ProposalId, u32>,
     next_round: NextCheck,
 }
@@ -108,7 +108,7 @@ impl HeldWatches {
         self.held.contains_key(&id)
     }
 
-    /// Returns the next query for the replica. `None`: the ship gets this answer.
+    /// Returns the next query for the replica. `None`: the ship gets this response.
     pub(crate) fn on_answer(
         &mut self,
         id: ProposalId,
@@ -150,7 +150,7 @@ impl HeldWatches {
             return;
         }
         for (id, rounds) in &mut self.unconfirmed {
-            // The first round may come just after the answer.
+            // The first round may come just after the response.
             if *rounds > 0 {
                 let statuses = vec![(id.counter, Status::Missing)];
                 Response::QueryStatuses {

@@ -1,7 +1,7 @@
 //! The channel from each node to each group, which carries all its commands and queries.
 //!
 //! The transport already delivers, so a body is sent again only if it is known to be lost. A node
-//! that misses an answer *asks for the status* instead. `docs/internals/channel.md` has the rules.
+//! that misses a response *asks for the status* instead. `docs/internals/channel.md` has the rules.
 //!
 //! | side | commands | queries |
 //! |---|---|---|

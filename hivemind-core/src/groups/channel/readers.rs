@@ -1,18 +1,18 @@
-//! On a voter: the open queries of other nodes, and the answers that are on their way to them.
+//! On a voter: the open queries of other nodes, and the responses that are on their way to them.
 //!
 //! A reader confirms what has arrived. If too much is unconfirmed, the voter keeps the query
-//! instead of its answer, and answers it again when there is capacity. So it drops no answer, and
+//! instead of its response, and runs it again when there is capacity. So it drops no response, and
 //! its memory is bounded.
 //!
-//! | a query | its answer counts as |
+//! | a query | its response counts as |
 //! |---|---|
 //! | waits for the replica | nothing |
-//! | is parked, because its answer did not fit | nothing |
+//! | is parked, because its response did not fit | nothing |
 //! | has its turn, and waits for the replica again | `reserved` |
-//! | is answered | `unsent`, then `unbilled`, then `unconfirmed` until the ack |
+//! | has its response | `unsent`, then `unbilled`, then `unconfirmed` until the ack |
 //!
-//! The second answer is newer than the first, so a linearizable query stays so. A false ack
-//! frees only the capacity of its own reader.
+//! The second response is newer than the first, so a linearizable query stays so. A false ack frees
+//! only the capacity of its own reader.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -28,24 +28,24 @@ use crate::node_message::channel::{Lane, Query, Response, Status};
 use crate::time::Time;
 use crate::wire::codec;
 
-/// An answer above this size in bytes is large. Small answers have twice the capacity, so they do
-/// not wait for large ones.
+/// A response above this size in bytes is large. Small responses have twice the capacity, so they
+/// do not wait for large ones.
 const LARGE_BYTES: usize = 4 << 10;
-/// Large answers wait while this many bytes are on their way to their reader, or to all readers.
+/// Large responses wait while this many bytes are on their way to their reader, or to all readers.
 const READER_CAPACITY: usize = 2 << 20;
 const TOTAL_CAPACITY: usize = 32 << 20;
 /// A reader sends an ack for about this many bytes.
 const ACK_BYTES: usize = 64 << 10;
-/// A frame gets no further large answers when it has this many bytes.
+/// A frame gets no further large responses when it has this many bytes.
 const LARGE_FRAME_BYTES: usize = 64 << 10;
 /// The maximum memory of all open queries in bytes. One reader can use half of it.
 const MAX_QUERY_BYTES: usize = 32 << 20;
-/// About the memory of an open query without its body, and the size of an answer without its body.
+/// About the memory of an open query without its body, and the size of a response without its body.
 const QUERY_OVERHEAD: usize = 256;
 const ANSWER_OVERHEAD: usize = 16;
-/// Answers or their acks are lost if the link has been idle for this time.
+/// Responses or their acks are lost if the link has been idle for this time.
 const LOSS_TIMEOUT: Duration = Duration::from_secs(5);
-/// A reader that waits for answers asks for the status far more often.
+/// A reader that waits for responses asks for the status far more often.
 const READER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The id of a query without its number.
@@ -56,7 +56,7 @@ struct OpenQuery {
     /// Its share of [`MAX_QUERY_BYTES`].
     bytes: usize,
     since: Time,
-    /// The size of its first answer, which did not fit.
+    /// The size of its first response, which did not fit.
     needed_capacity: Option<usize>,
 }
 
@@ -64,9 +64,9 @@ struct OpenQuery {
 struct Reader {
     open: BTreeMap<u64, OpenQuery>,
     query_bytes: usize,
-    /// The queries that wait for capacity: those with small answers, and the others.
+    /// The queries that wait for capacity: those with small responses, and the others.
     parked: [VecDeque<u64>; 2],
-    /// The answers for the next frames.
+    /// The responses for the next frames.
     answers: Vec<(u64, Option<Bytes>)>,
     /// Their size in bytes.
     unsent: usize,
@@ -74,7 +74,7 @@ struct Reader {
     unbilled: usize,
     /// The bytes whose acks are awaited.
     unconfirmed: usize,
-    /// The capacity for the queries that are being answered again.
+    /// The capacity for the queries that the replica runs again.
     reserved: usize,
     progress_at: Time,
     heard_at: Time,
@@ -115,7 +115,7 @@ pub(crate) struct Readers {
     turns: VecDeque<ReaderId>,
     /// Whether capacity was freed since the last turns.
     has_new_capacity: bool,
-    /// When the replica last answered any query.
+    /// When the replica last responded to any query.
     answered_at: Time,
     checked_at: Time,
 }
@@ -183,10 +183,10 @@ impl Readers {
         }
     }
 
-    /// Takes the answer of the replica.
+    /// Takes the response of the replica.
     ///
     /// # Errors
-    /// The answer, if the query has not come through the channel.
+    /// The response, if the query has not come through the channel.
     pub(crate) fn answer(
         &mut self,
         query: ProposalId,
@@ -227,7 +227,7 @@ impl Readers {
         Ok(())
     }
 
-    /// Sends the answers, in few frames.
+    /// Sends the responses, in few frames.
     pub(crate) fn flush(&mut self, group: GroupId, ctx: &mut Context<'_>) {
         while let Some(id) = self.with_answers.pop_first() {
             let Some(reader) = self.readers.get_mut(&id) else {
@@ -267,7 +267,7 @@ impl Readers {
         self.has_new_capacity = true;
     }
 
-    /// The queries whose answers fit now.
+    /// The queries whose responses fit now.
     pub(crate) fn take_turns(&mut self) -> Vec<(ProposalId, GroupRequest)> {
         let mut due = Vec::new();
         if !std::mem::take(&mut self.has_new_capacity) {
@@ -306,7 +306,7 @@ impl Readers {
         due
     }
 
-    /// The replica worked on its queries at this time, although it gave no answer.
+    /// The replica worked on its queries at this time, although it gave no response.
     pub(crate) fn on_progress(&mut self, at: Time) {
         self.answered_at = self.answered_at.max(at);
     }
@@ -339,7 +339,7 @@ impl Readers {
             .collect()
     }
 
-    /// Frees the capacity of lost answers, and forgets readers that are gone.
+    /// Frees the capacity of lost responses, and forgets readers that are gone.
     pub(crate) fn expire(&mut self, ctx: &Context<'_>) {
         let now = ctx.now.time;
         if now.since(self.checked_at) < Duration::from_secs(1) {

@@ -1,10 +1,10 @@
-//! Brings the queries of this node to a voter, if the node cannot answer them itself.
+//! Brings the queries of this node to a voter, if the node cannot respond to them itself.
 //!
 //! Queries travel together, but each has its own number, because some wait for a change.
 //!
 //! A query is *new* while it waits for others to share a frame. Then its [`Delivery`] tracks it
-//! until it is answered or expires. It changes nothing, so any voter may get it again. No number is
-//! used twice, so a late answer cannot reach a later query.
+//! until it gets a response or expires. It changes nothing, so any voter may get it again. No
+//! number is used twice, so a late response cannot reach a later query.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -46,7 +46,7 @@ pub(crate) enum ReadOutput {
         request: RequestId,
         answer: Bytes,
     },
-    /// No voter could answer in time.
+    /// No voter could respond in time.
     Expired {
         request: RequestId,
         query: Query,
@@ -80,7 +80,7 @@ pub(crate) struct Reads {
 }
 
 impl Reads {
-    /// The answer follows once. `failed` is a voter that could not answer.
+    /// The response follows once. `failed` is a voter that could not respond.
     pub(crate) fn ask(
         &mut self,
         request: RequestId,
@@ -134,7 +134,7 @@ impl Reads {
         }
     }
 
-    /// A voter may have restarted, or its answers may be lost. Returns whether readers must ask
+    /// A voter may have restarted, or its responses may be lost. Returns whether readers must ask
     /// again.
     pub(crate) fn on_disconnected(&mut self, node: NodeId) -> bool {
         self.watches.abandon(|voter| voter == node);
@@ -172,7 +172,7 @@ impl Reads {
         }
     }
 
-    /// Takes the waiters to a new leader at once. The former one may never answer.
+    /// Takes the waiters to a new leader at once. The former one may never respond.
     fn follow_wait_queues(&mut self, voters: &Voters<'_>, ctx: &mut Context<'_>) {
         let leader = voters.for_wait_queues(ctx);
         if std::mem::replace(&mut self.wait_queues_at, leader) == leader || leader.is_none() {
@@ -335,7 +335,7 @@ impl Reads {
         }
     }
 
-    /// Handles the answer to a query of this process. `None`: the voter cannot answer now.
+    /// Handles the response to a query of this process. `None`: the voter cannot respond now.
     pub(crate) fn on_answer(
         &mut self,
         from: NodeId,

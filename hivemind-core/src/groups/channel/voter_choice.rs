@@ -18,7 +18,7 @@ const AVOIDANCE: Duration = Duration::from_secs(10);
 pub(crate) struct VoterChoice {
     /// The voter that has sent the last outcome. It is probably the leader.
     pub(super) leader: Option<NodeId>,
-    /// The voter that has answered the last linearizable query.
+    /// The voter that has responded to the last linearizable query.
     pub(super) reader: Option<NodeId>,
     /// The leader according to the last voter that a waiter has asked.
     wait_queues_at: Option<NodeId>,
@@ -77,8 +77,8 @@ impl Voters<'_> {
     }
 
     /// Whether requests wait until the ship has a home voter again. Otherwise, a link that returns
-    /// would first carry a handshake with each voter, and all repetitions. The voters of other
-    /// regions may answer without those of the cluster.
+    /// would first carry a handshake with each voter, and all retries. The voters of other regions
+    /// may respond without those of the cluster.
     pub(super) fn await_uplink(&self, ctx: &Context<'_>) -> bool {
         self.group == GLOBAL && ctx.timers.links.is_uplink_down
     }
@@ -155,7 +155,7 @@ impl Voters<'_> {
     }
 
     /// The first voter for a query. Other queries do not stay with a follower, which would not tell
-    /// them that it is cut off.
+    /// them that it is partitioned.
     pub(super) fn for_query(&self, is_linearizable: bool, ctx: &mut Context<'_>) -> Option<NodeId> {
         if self.can_decide {
             return Some(ctx.node);

@@ -1,12 +1,12 @@
-//! On a ship: answers repeated waits for a change without using the link ashore.
+//! On a ship: responds to repeated waits for a change without using the link ashore.
 //!
-//! A voter ends each wait after two seconds with an *idle answer*, and the reader asks again. A
+//! A voter ends each wait after two seconds with an *idle response*, and the reader asks again. A
 //! ship asks the voter to do that in its place, which is a *watch*. Until the voter has news, the
-//! ship gives its readers the last idle answer, at the usual pace.
+//! ship gives its readers the last idle response, at the usual pace.
 //!
-//! A watch is *prepared* by an idle answer, and *started* when a reader repeats its wait. It ends
+//! A watch is *prepared* by an idle response, and *started* when a reader repeats its wait. It ends
 //! with news, or at any doubt about the voter. Its readers then ask as usual. A repeated idle
-//! answer does not advance a reader, so a lost watch delays records, but skips none.
+//! response does not advance a reader, so a lost watch delays records, but skips none.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -48,7 +48,7 @@ struct Watch {
     number: Option<u64>,
     /// When the next response of the voter is overdue.
     overdue_at: Time,
-    /// The waiting readers, each with the time of its idle answer.
+    /// The waiting readers, each with the time of its idle response.
     readers: VecDeque<(RequestId, Time)>,
     used_at: Time,
 }
@@ -91,7 +91,7 @@ pub(super) enum WatchOutput {
         request: RequestId,
         answer: Bytes,
     },
-    /// The watch has ended without an answer. `failed` is a voter that could not answer.
+    /// The watch has ended without a response. `failed` is a voter that could not respond.
     Ask {
         request: RequestId,
         query: GroupRequest,
@@ -111,7 +111,7 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    /// Prepares a watch for the query that will follow an idle answer.
+    /// Prepares a watch for the query that will follow an idle response.
     pub(super) fn prepare(
         &mut self,
         query: &GroupRequest,
@@ -170,7 +170,7 @@ impl Watches {
         true
     }
 
-    /// Starts and ends watches, and gives the idle answers that are due. `last_number` belongs to
+    /// Starts and ends watches, and gives the idle responses that are due. `last_number` belongs to
     /// the last query.
     pub(super) fn poll(
         &mut self,
@@ -266,7 +266,7 @@ impl Watches {
         }
     }
 
-    /// `None`: the voter cannot answer now.
+    /// `None`: the voter cannot respond now.
     pub(super) fn on_answer(
         &mut self,
         from: NodeId,

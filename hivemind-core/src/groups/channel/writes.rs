@@ -7,8 +7,8 @@
 //! | is in an open batch that may be in a log | its outcome is unknown |
 //!
 //! Each call is in one of these states until it gets its one outcome. A batch that may be in a log
-//! keeps its number, so the voters recognize a repetition. They keep its outcomes while later
-//! batches name it as open.
+//! keeps its number, so the voters recognize a retry. They keep its outcomes while later batches
+//! name it as open.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -73,8 +73,7 @@ struct Queue {
 
 struct OpenBatch {
     batch: Batch,
-    /// The id of this node when the batch was formed. Released versions recognize a repetition by
-    /// it.
+    /// The id of this node when the batch was formed. Released versions recognize a retry by it.
     node: NodeId,
     /// The index of its queue.
     class: usize,
@@ -533,7 +532,7 @@ impl Writes {
                 }
                 self.next_check.set(open.delivery.due_at, ctx);
                 // A refusal may arrive twice, on two ways. The late copy must not count as the
-                // answer to the next attempt.
+                // response to the next attempt.
                 if !open.may_be_appended {
                     let open = self.open.remove(&number).expect("the batch is open");
                     self.insert(open, ctx);
@@ -559,7 +558,7 @@ impl Writes {
         ctx: &mut Context<'_>,
     ) {
         let open = self.open.get_mut(&number).expect("the batch is open");
-        // After a repetition, the outcomes begin with the first one again.
+        // After a retry, the outcomes begin with the first one again.
         let is_awaited = outcomes.first == open.decided || outcomes.first == 0;
         outcomes.skip_to(open.decided);
         while outcomes.first == open.decided

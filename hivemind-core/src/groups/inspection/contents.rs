@@ -33,7 +33,7 @@ pub(crate) struct Contents<'a> {
 impl<'a> Contents<'a> {
     /// This node's copy of a group's data.
     pub(crate) fn data<D: ReplicatedData>(self, id: GroupId) -> Option<&'a D> {
-        // A look at all regions must not wait for the commands of a program.
+        // A look at all regions must not wait for the commands of an application.
         let group = self
             .groups
             .get(&id)

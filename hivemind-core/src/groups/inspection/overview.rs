@@ -266,7 +266,7 @@ impl<'a> Overview<'a> {
         })
     }
 
-    /// What this node answers about its copy in a survey.
+    /// What this node reports about its copy in a survey.
     pub(crate) fn copy_report(self, id: GroupId) -> CopyReport {
         let Some(status) = self.replica(id) else {
             return CopyReport::default();
@@ -310,7 +310,7 @@ impl<'a> Overview<'a> {
         })
     }
 
-    /// The runs in this node's copy of a region. `None` without a copy.
+    /// The runs in this node's replica of a region. `None` without one.
     pub(crate) fn runs(self, id: GroupId) -> Option<&'a RunTable> {
         self.replica(id)?.runs.as_ref()
     }

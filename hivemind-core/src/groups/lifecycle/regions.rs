@@ -70,7 +70,7 @@ impl RegionLifecycle<'_> {
         );
     }
 
-    /// Keeps these former voters in a group while they answer.
+    /// Keeps these former voters in a group while they respond.
     pub(crate) fn keep_spare_voters(&mut self, id: GroupId, spare: BTreeSet<NodeId>) {
         if let Some(group) = self.groups.get_mut(&id) {
             group.spare = spare;
@@ -121,12 +121,12 @@ impl RegionLifecycle<'_> {
         let group = self.groups.get_mut(&id)?;
         let ballot = group.replica.wait().ballot();
         group.stop();
-        // The queries that waited are answered.
+        // The queries that waited get their responses.
         self.changed.insert(id);
         ballot
     }
 
-    /// Forgets a group that has ended. Its requests are answered.
+    /// Forgets a group that has ended. Its requests get their responses.
     pub(crate) fn remove(&mut self, id: GroupId, ctx: &mut Context<'_>) {
         if let Some(mut group) = self.groups.remove(&id) {
             group.stop();

@@ -1,4 +1,4 @@
-//! The state machines that the program of this node has installed.
+//! The state machines that the application of this node has installed.
 //!
 //! The region of a state machine gets another group with each recovery, so drivers use its
 //! [fixed id](GroupId::of_state_machine). While this node knows no such region, it has an installed
@@ -26,8 +26,8 @@ pub(in crate::groups) struct Program {
 }
 
 impl Program {
-    /// The programs among these groups, by their fixed ids. Those above the limit keep the voters
-    /// of the control plane.
+    /// The applications among these groups, by their fixed ids. Those above the limit keep the
+    /// voters of the control plane.
     pub(in crate::groups) fn take_from(
         installed: &mut [InstalledGroup],
     ) -> BTreeMap<GroupId, Program> {
@@ -82,7 +82,7 @@ impl Groups {
         !group.is_state_machine() || self.program(name).is_some()
     }
 
-    /// A group of a state machine: with the type of its program, or with opaque bytes.
+    /// A group of a state machine: with the type of its application, or with opaque bytes.
     pub(crate) fn state_machine(&self, group: GroupId, name: &str) -> InstalledGroup {
         match self.program(name) {
             Some(program) => program.install(group),
@@ -116,7 +116,7 @@ impl Groups {
                     self.changed.insert(group);
                 }
                 Some(_) => {}
-                // A restore can go back to a time before the region.
+                // A restore can roll back to a time before the region.
                 None => {
                     let install = || {
                         self.environment

@@ -77,7 +77,7 @@ impl Admission {
         may_use_data: bool,
         ctx: &Context<'_>,
     ) -> Result<Vec<(usize, GroupOutcome)>, Unchecked> {
-        // Its sender repeats it, perhaps to the next leader.
+        // Its sender retries it, perhaps to the next leader.
         const LATER: Unchecked = Unchecked::Refused(NotApplied::NoLeader);
         let state = group.state().ok_or(LATER)?;
         if group.is_stalled() || self.awaits_version {
@@ -91,7 +91,7 @@ impl Admission {
         {
             return Err(Unchecked::Refused(NotApplied::Busy));
         }
-        // The check runs the program's parser.
+        // The check runs the application's parser.
         if D::RUNS_PROGRAM && !may_use_data {
             return Err(Unchecked::NeedsData);
         }
@@ -140,8 +140,8 @@ impl Admission {
                 Err(GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace) if !may_use_data => {
                     return Err(Unchecked::NeedsData);
                 }
-                // The coming state of a program would cost a clone, and its check does not depend
-                // on it.
+                // The coming state of an application would cost a clone, and its check does not
+                // depend on it.
                 Err(refusal @ (GroupOutcome::Full { .. } | GroupOutcome::NoDiskSpace))
                     if D::RUNS_PROGRAM =>
                 {
@@ -211,8 +211,8 @@ fn version_refusal(required: u32, current: u32, can_rise: bool) -> GroupOutcome 
     }
 }
 
-/// Replaces the refused commands by their reasons, so that a repetition gets the same outcomes. If
-/// no command remains, the log gets nothing.
+/// Replaces the refused commands by their reasons, so that a retry gets the same outcomes. If no
+/// command remains, the log gets nothing.
 fn without_refused(
     batch: Batch,
     mut refusals: Vec<(usize, GroupOutcome)>,

@@ -2,8 +2,8 @@
 //! and the others up to a tick later.
 //!
 //! A follower *announces* the streams for which queries wait there. Each change of such a stream is
-//! a sign of a reader, and so is the announcement itself. So a follower repeats it while it answers
-//! queries that do not wait.
+//! a sign of a reader, and so is the announcement itself. So a follower repeats it while it
+//! responds to queries that do not wait.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -41,7 +41,7 @@ pub(super) struct Interests {
     own: BTreeMap<u64, Time>,
     /// `None` if the leader may not know these keys.
     announced: Option<Announcement>,
-    /// Whether a query was answered without waiting, since the last [`Interests::announce`].
+    /// Whether a query got its response without waiting, since the last [`Interests::announce`].
     has_read: bool,
     of_followers: BTreeMap<NodeId, Interest>,
 }
@@ -88,8 +88,8 @@ impl Interests {
             REPEAT_ENTRIES
         };
         let Some(leader) = group.leader() else { return };
-        // A program sees its own state change without any query. So its followers stay silent, and
-        // get everything at once.
+        // An application sees its own state change without any query. So its followers stay silent,
+        // and get everything at once.
         if !id.has_records()
             || !group.features().has_digests
             || group.is_leader()

@@ -100,7 +100,7 @@ pub(crate) enum ReplicaInput {
     PortClosed {
         node: NodeId,
     },
-    /// Answer the query from the data of this node, now or when the data changes.
+    /// Respond to the query from the data of this node, now or when the data changes.
     Query {
         requester: Asker,
         query: GroupRequest,
@@ -129,7 +129,7 @@ impl ReplicaInput {
         }
     }
 
-    /// The origin of a query, which needs an answer in any case.
+    /// The origin of a query, which needs a response in any case.
     pub(crate) fn requester(&self) -> Option<Asker> {
         if let ReplicaInput::Query { requester, .. } = self {
             Some(*requester)
@@ -138,7 +138,7 @@ impl ReplicaInput {
         }
     }
 
-    /// About its memory, if its sender repeats it. Otherwise 0.
+    /// About its memory, if its sender retries it. Otherwise 0.
     pub(crate) fn droppable_bytes(&self) -> usize {
         INPUT_BYTES
             + match self {
@@ -182,8 +182,8 @@ pub(crate) struct ReplicaStatus {
     pub(crate) state_bytes: usize,
     /// `None` on the leader.
     pub(crate) leader_heard_at: Option<Time>,
-    /// The last tick of a replica that runs a program. While it ticks, a late answer is not a sign
-    /// of a fault.
+    /// The last tick of a replica that runs an application. While it ticks, a late response is not
+    /// a sign of a fault.
     pub(crate) program_ticked_at: Option<Time>,
     /// The number of applied commands. `None` without a copy of the data, like the next two
     /// fields.
@@ -199,7 +199,7 @@ pub(crate) struct ReplicaStatus {
     pub(crate) awaits_repair: bool,
     /// Whether an orderly stop of the node must wait for the replica.
     pub(crate) delays_stop: bool,
-    /// Whether the next start would replay entries with the code of a program.
+    /// Whether the next start would replay entries with the code of an application.
     pub(crate) would_replay: bool,
     /// See [`RaftGroup::loss`].
     pub(crate) loss: Option<LogLoss>,
@@ -209,7 +209,7 @@ pub(crate) struct ReplicaStatus {
     /// a leader.
     pub(crate) free_space_vs_leader: Option<Ordering>,
     pub(crate) repair_counts: RepairCounts,
-    /// `None` unless the copies are compared.
+    /// `None` unless the replicas are compared.
     pub(crate) comparison: Option<ComparisonStatus>,
     /// Whether the copy has damage besides the records that no voter can read, as of the last tick.
     pub(crate) is_in_repair: bool,
@@ -293,7 +293,7 @@ pub(crate) enum ReplicaOutput {
     UnknownData(UnknownData),
     /// Run this beside the replica, and then process the replica.
     Job(Job),
-    /// The program cannot use its state. The replica must stop until the next start.
+    /// The application cannot use its state. The replica must stop until the next start.
     Failed(String),
 }
 
@@ -364,11 +364,11 @@ pub(crate) trait Replica: Send {
     /// The data at this entry was set aside, because it differs. Call this before
     /// [`Replica::recover`].
     fn set_differing_end(&mut self, end: LogEnd);
-    /// Determines the rights of all requests from now on, and whether the leader refuses proposals
-    /// that add data.
+    /// Determines the permissions of all requests from now on, and whether the leader refuses
+    /// proposals that add data.
     fn set_conditions(&mut self, rules: &AccessRules, is_disk_full: bool);
     fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>);
-    /// Tells the origin of a query that there is no answer.
+    /// Tells the origin of a query that there is no response.
     fn give_up(&mut self, requester: Option<Asker>);
     /// Processes the pending work of the group and its consequences. Unless `may_use_data` is set,
     /// it stops before the data, and returns false; then a call with that flag must come before the

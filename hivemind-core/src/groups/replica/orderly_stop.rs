@@ -1,7 +1,7 @@
 //! What a replica does before its node stops.
 //!
-//! A program stores its state: the next program may have other rules, so it must find no command to
-//! replay. A region of records only flushes the entries that its leader has deferred.
+//! An application stores its state: the next binary may have other rules, so it must find no
+//! command to replay. A region of records only flushes the entries that its leader has deferred.
 
 use std::time::Duration;
 
@@ -86,7 +86,7 @@ impl OrderlyStop {
         if *self != OrderlyStop::Saving {
             return;
         }
-        // If a replay has changed results, the former program can still get them back from the log.
+        // If a replay has changed results, the former binary can still get them back from the log.
         let is_worth_saving = group
             .state()
             .is_some_and(|state| !state.contradicts(group.node()));
@@ -117,7 +117,7 @@ impl OrderlyStop {
         matches!(self, OrderlyStop::Ready | OrderlyStop::Flushed)
     }
 
-    /// Whether other voters must answer the requests.
+    /// Whether other voters must respond to the requests.
     pub(super) fn is_closed(self) -> bool {
         matches!(self, OrderlyStop::Saving | OrderlyStop::Ready)
     }

@@ -100,7 +100,7 @@ pub(super) fn answer<D: ReplicatedData>(
 }
 
 impl Repairs {
-    /// Call this at each tick, and after each answer.
+    /// Call this at each tick, and after each response.
     pub(super) fn advance<D: ReplicatedData>(
         &mut self,
         id: GroupId,
@@ -109,7 +109,7 @@ impl Repairs {
     ) {
         let situation = situation(group, ctx.now.time);
         let mut others = others(group);
-        // A stalled leader cannot apply the removal of a voter, and must not wait for its answer
+        // A stalled leader cannot apply the removal of a voter, and must not wait for its response
         // for ever.
         if group.is_stalled() && group.is_leader() && !self.chosen.is_empty() {
             let reachable = group.reachable_nodes(ctx);
@@ -228,7 +228,7 @@ impl Repairs {
         }
     }
 
-    /// Takes an answer, if its sender and number are those of the last request.
+    /// Takes a response, if its sender and number are those of the last request.
     pub(super) fn take<D: ReplicatedData>(
         &mut self,
         group: &mut RaftGroup<ReplicatedState<D>>,

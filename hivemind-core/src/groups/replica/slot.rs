@@ -64,10 +64,10 @@ pub(crate) struct ReplicaSlot<D: ReplicatedData> {
     group: Option<RaftGroup<ReplicatedState<D>>>,
     queries: QueryQueue<D>,
     interests: Interests,
-    /// It takes all queries if the data runs a program.
+    /// It takes all queries if the data runs an application.
     program: ProgramRunner,
-    /// Queries that wait until the machine has taken the answers of earlier ones, and the size of
-    /// these answers in bytes.
+    /// Queries that wait until the machine has taken the responses of earlier ones, and the size of
+    /// these responses in bytes.
     unasked: VecDeque<(Asker, GroupRequest)>,
     answer_bytes: usize,
     /// They wait until the batches before them are checked.
@@ -134,7 +134,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         self.group.as_ref().and_then(RaftGroup::state)
     }
 
-    /// Answers a query, or keeps it.
+    /// Responds to a query, or keeps it.
     fn ask(&mut self, requester: Asker, query: GroupRequest, ctx: &Context<'_>) {
         // New queries have a share of their own, so a small one does not wait for all earlier ones.
         if self.answer_bytes >= 2 * ANSWER_BUDGET {
@@ -147,8 +147,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         else {
             return self.give_up(Some(requester));
         };
-        // A probe must not wait behind the slow queries of a program. But it waits for a restore,
-        // because that may fail.
+        // A probe must not wait behind the slow queries of an application. But it waits for a
+        // restore, because that may fail.
         if D::RUNS_PROGRAM
             && query.body == STATE_MACHINE_PROBE
             && state.data.preparation().is_none()
@@ -245,8 +245,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// Lets Raft and the program do their pending work. Updates `is_applied`, which is false while
-    /// some of that work needs another turn.
+    /// Lets Raft and the application do their pending work. Updates `is_applied`, which is false
+    /// while some of that work needs another turn.
     fn advance_group(&mut self, may_use_data: bool, is_applied: &mut bool, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         match self.orderly_stop {
@@ -417,8 +417,8 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         })
     }
 
-    /// Answers the queries for which the last changes are enough. Without changes, it answers those
-    /// whose time is over.
+    /// Responds to the queries for which the last changes are enough. Without changes, it responds
+    /// to those whose time is over.
     fn answer_queries(&mut self, ctx: &Context<'_>) {
         let Some(state) = self.group.as_ref().and_then(RaftGroup::state) else {
             return;
@@ -445,7 +445,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         }
     }
 
-    /// Answers what has waited for the data: status requests, and a limited amount of queries.
+    /// Responds to what has waited for the data: status requests, and a limited amount of queries.
     fn answer_waiting(&mut self, ctx: &mut Context<'_>) {
         let Some(group) = &mut self.group else { return };
         for status_request in self.status_requests.drain(..) {
@@ -480,7 +480,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         };
         self.clock_guard
             .note_jump(group, &self.admission.rules, ctx);
-        // No lifetime can be renewed during a stall, so that time must not count either.
+        // No TTL can be renewed during a stall, so that time must not count either.
         if group.is_stalled() {
             self.begin_term = None;
             return;
@@ -574,7 +574,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
     }
 }
 
-/// What has changed since queries were answered.
+/// What has changed since the last responses to queries.
 enum DataChanges<T> {
     None,
     Topics(Vec<T>),
@@ -714,7 +714,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn changes_after(&self, time: Timestamp, max: usize, keys: &dyn Keys) -> Vec<String> {
-        // A program does not describe its changes, and its final state would cost a clone.
+        // An application does not describe its changes, and its final state would cost a clone.
         if D::RUNS_PROGRAM {
             return Vec::new();
         }

@@ -1,17 +1,17 @@
-//! Decides when the version of a program's state machine rises, and appends the other entries of
-//! its [history](crate::groups::state::history).
+//! Decides when the version of an application's state machine rises, and appends the other entries
+//! of its [history](crate::groups::state::history).
 //!
-//! A voter or learner whose program supports a later version than the log has keeps telling the
-//! others. Silence means no: the node may be down, or run the old program. So nothing is stored,
-//! and nothing is sent between upgrades.
+//! A voter or learner whose application supports a later version than the log has keeps telling the
+//! others. Silence means no: the node may be down, or run the old binary. So nothing is stored, and
+//! nothing is sent between upgrades.
 //!
 //! # Why it is safe
 //!
-//! - The version is an entry of the log, so all copies apply each command with the same one.
+//! - The version is an entry of the log, so all replicas apply each command with the same one.
 //! - When all support a version, the leader waits to hear that once more from each. So an earlier
 //!   process of a node cannot speak for it.
-//! - A program that meets a version which it does not support stops its replica there, and keeps
-//!   its data.
+//! - An application that meets a version which it does not support stops its replica there, and
+//!   keeps its data.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -254,7 +254,7 @@ impl Versions {
             && (state.position() == Index(0) || others(state, group.node()).is_empty())
     }
 
-    /// The status of the comparison, with what only the state machine of a program has.
+    /// The status of the comparison, with what only the state machine of an application has.
     pub(super) fn status<D: ReplicatedData>(&self, group: &Group<D>) -> Option<ComparisonStatus> {
         let status = group.comparison_status()?;
         let Some(state) = group.state().filter(|state| state.history().is_some()) else {

@@ -35,7 +35,7 @@ enum Step {
 }
 
 /// As the leader, takes the next step towards the voters of the control plane. `raft_members` are
-/// its voters and learners. The `spare` voters stay while they answer.
+/// its voters and learners. The `spare` voters stay while they respond.
 pub(super) fn follow<D: ReplicatedData>(
     group: &mut RaftGroup<ReplicatedState<D>>,
     raft_members: &OrdMap<NodeId, VotingStatus>,

@@ -2,8 +2,8 @@
 //!
 //! One thread runs failure detection and all Raft groups of a node. If it also applied commands and
 //! read files, one slow query would make the whole node look dead. So the machine only steps Raft
-//! and checks proposals. To apply entries, answer queries or work on snapshots, it moves the whole
-//! replica into a [`Task`], and passes that to [`Workers::start`].
+//! and checks proposals. To apply entries, respond to queries or work on snapshots, it moves the
+//! whole replica into a [`Task`], and passes that to [`Workers::start`].
 //!
 //! | the replica is | a new input | the machine reads |
 //! |---|---|---|
@@ -34,7 +34,7 @@ use crate::rng::Rng;
 use crate::settings::Settings;
 use crate::time::Now;
 
-/// The maximum size of the requests and messages that wait for a replica. Their senders repeat the
+/// The maximum size of the requests and messages that wait for a replica. Their senders retry the
 /// ones that are dropped.
 const MAX_WAITING_BYTES: usize = 64 << 20;
 
@@ -52,8 +52,8 @@ pub trait Workers: Send + Sync {
     /// [`Machine::group_data`](crate::machine::Machine::group_data).
     fn take(&self, group: GroupId) -> Box<Task>;
 
-    /// Runs code of a program, or encodes a snapshot, beside all tasks and other jobs. It may never
-    /// end, and the machine never waits for it. After it, the driver must report
+    /// Runs code of an application, or encodes a snapshot, beside all tasks and other jobs. It may
+    /// never end, and the machine never waits for it. After it, the driver must report
     /// [`TasksFinished`](crate::machine::MachineInput::TasksFinished). By default, it runs at once.
     fn start_job(&self, _group: GroupId, job: Box<dyn FnOnce() + Send>) {
         job();
@@ -331,7 +331,7 @@ impl LentReplica {
         } else {
             None
         };
-        // After a panic, only the queries that wait need an answer.
+        // After a panic, only the queries that wait need a response.
         let is_done = task.work(worker_context.is_none(), ctx)
             || (task.panic.is_some() && task.work(true, ctx));
         self.is_done = is_done;

@@ -1,9 +1,9 @@
-//! What the log has fixed about the state machine of a program: its version, and a hash of all its
-//! results.
+//! What the log has fixed about the state machine of an application: its version, and a hash of all
+//! its results.
 //!
-//! Equal states of a program need not have equal snapshots, so the voters compare this hash
-//! instead. It is in each snapshot. So two copies that have once applied a command differently stay
-//! different, until one replaces the other.
+//! Equal states of an application need not have equal snapshots, so the voters compare this hash
+//! instead. It is in each snapshot. So two replicas that have once applied a command differently
+//! stay different, until one replaces the other.
 
 use std::collections::BTreeSet;
 
@@ -130,7 +130,7 @@ impl History {
         self.contradicted.clear();
     }
 
-    /// A recovery continues this copy on one voter. It answers for the former leaders, which cannot
+    /// A recovery continues this copy on one voter. It vouches for the former leaders, which cannot
     /// report anything any more.
     pub(crate) fn continue_on(&mut self, voter: NodeId) {
         if !self.contradicted.is_empty() {

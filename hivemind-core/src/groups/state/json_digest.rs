@@ -1,4 +1,4 @@
-//! What voters compare of the JSON of a program. Correct voters can write the same value in
+//! What voters compare of the JSON of an application. Correct voters can write the same value in
 //! different ways.
 //!
 //! Snapshots contain sums of these numbers. So a change of them needs an entry of the log from
@@ -6,7 +6,7 @@
 
 use hivemind_records::internal::EffectHash;
 
-/// What a new field usually has while the program does not use it.
+/// What a new field usually has while the application does not use it.
 const EMPTY_VALUES: [&[u8]; 5] = [b"null", b"false", b"0", b"0.0", b"\"\""];
 
 /// The brackets, colons, strings, numbers and words of JSON. A parser would round numbers, limit
@@ -88,8 +88,8 @@ pub fn json_hash(json: &[u8]) -> u64 {
     current.sum
 }
 
-/// How many values of a command a program has ignored. `parsed` is the command after the program
-/// has decoded and encoded it. Empty values do not count.
+/// How many values of a command an application has ignored. `parsed` is the command after the
+/// application has decoded and encoded it. Empty values do not count.
 pub fn dropped_values(sent: &[u8], parsed: &[u8]) -> u64 {
     if sent == parsed {
         0

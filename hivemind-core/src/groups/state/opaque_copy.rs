@@ -1,8 +1,8 @@
-//! The copy of a state machine, for a node or tool that cannot run it.
+//! The copy of a state machine, for a node or CLI that cannot run it.
 //!
-//! Only the program can apply a command. So a copy keeps the commands after its snapshot, until a
-//! host with the program continues it. In a backup, the first byte tells such a copy from a plain
-//! snapshot.
+//! Only the application can apply a command. So a copy keeps the commands after its snapshot, until
+//! a host with the application continues it. In a backup, the first byte tells such a copy from a
+//! plain snapshot.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -23,7 +23,8 @@ use crate::keys::Keys;
 use crate::raft::replay::{CopyEnd, Replay, Replayed};
 use crate::time::Timestamp;
 
-/// The snapshot of a program. A node can store it and pass it on, but never runs a replica with it.
+/// The snapshot of an application. A node can store it and pass it on, but never runs a replica
+/// with it.
 #[derive(Clone, Default)]
 pub(crate) struct OpaqueState(Bytes);
 

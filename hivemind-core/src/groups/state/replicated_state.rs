@@ -33,8 +33,8 @@ use crate::wire::command::Proposal;
 
 /// The version of the snapshot format.
 const VERSION: u8 = 3;
-/// The version without a [`History`]. Only the state machine of a program has one, and only with
-/// the feature `v0-1-3`.
+/// The version without a [`History`]. Only the state machine of an application has one, and only
+/// with the feature `v0-1-3`.
 const SECOND_VERSION: u8 = 2;
 /// The version without the filter of duplicates. A group writes it until it has applied a batch.
 const FIRST_VERSION: u8 = 1;
@@ -257,12 +257,12 @@ impl<D: ReplicatedData> ReplicatedState<D> {
             .is_some_and(|history| history.contradicts(node))
     }
 
-    /// The leader of a program's state machine proposes nothing else itself.
+    /// The leader of an application's state machine proposes nothing else itself.
     fn is_history_entry(proposal: &Proposal<Batch>) -> bool {
         D::RUNS_PROGRAM && RaftGroup::<Self>::is_internal(proposal.id)
     }
 
-    /// `None` if only a later program can apply it.
+    /// `None` if only a later binary can apply it.
     fn decode_history_entry(proposal: &Proposal<Batch>) -> Option<HistoryEntry> {
         match codec::decode::<HistoryEntry, MAX_COMMAND_BYTES>(&proposal.command.commands).ok()? {
             HistoryEntry::Version(version) if version > D::VERSION => None,
@@ -538,7 +538,7 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
             BatchOutcome::Whole(_) => Ok(()),
             BatchOutcome::Each(outcomes) => self.complete_results(outcomes),
         };
-        // Without its records, the result would say that they do not exist. The sender repeats the
+        // Without its records, the result would say that they do not exist. The sender retries the
         // proposal.
         if completed.is_err() {
             *outcome = NotApplied::Unknown.into();
@@ -605,8 +605,8 @@ impl<D: ReplicatedData> StateMachine for ReplicatedState<D> {
                 .as_ref()
                 .is_some_and(|history| history.version > D::VERSION)
         {
-            // It must count as newer, and not as damaged. The version of a program need not fit
-            // into this error.
+            // It must count as newer, and not as damaged. The version of an application need not
+            // fit into this error.
             return Err(SnapshotError::Version {
                 found: Some(u8::MAX),
                 expected: VERSION,

@@ -1,6 +1,6 @@
 //! Keeps requests of new members until this node has applied their join event.
 //!
-//! A request may arrive before that event. If it were dropped, the new member would repeat it only
+//! A request may arrive before that event. If it were dropped, the new member would retry it only
 //! after a timeout, and it sends many requests in its first second.
 
 use std::collections::VecDeque;
@@ -18,7 +18,7 @@ use crate::time::Time;
 const MAX_FRAMES: usize = 64;
 /// The maximum number of frames per key.
 const MAX_FRAMES_PER_KEY: usize = 4;
-/// Older frames are not processed, because the sender has repeated its request since.
+/// Older frames are not processed, because the sender has retried its request since.
 const MAX_AGE: Duration = Duration::from_secs(1);
 
 pub(crate) struct EarlyFrame {
@@ -33,7 +33,7 @@ pub(crate) struct EarlyFrame {
 pub(crate) struct EarlyFrames(VecDeque<EarlyFrame>);
 
 impl EarlyFrames {
-    /// Keeps a small request. Drops everything else, because the sender repeats it anyway.
+    /// Keeps a small request. Drops everything else, because the sender retries it anyway.
     pub(crate) fn keep(
         &mut self,
         peer: PublicKey,

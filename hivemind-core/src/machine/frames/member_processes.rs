@@ -2,8 +2,8 @@
 //!
 //! Each start of a node has its own nonce. After a restart, the frames of the later start count,
 //! and late frames of the earlier one are dropped. If the earlier process still sends frames after
-//! `duplicate_after`, the later one runs on a copy of its data folder. The process that was there
-//! first keeps the id, and the copy must stop.
+//! `duplicate_after`, the later one runs on a copy of its data directory. The process that was
+//! there first keeps the id, and the copy must stop.
 //!
 //! A voter that continues from an older copy of its data has forgotten what it acknowledged, so its
 //! frames never count. The leader replaces it and ends its membership, and it joins again.
@@ -29,7 +29,7 @@ pub(super) enum ProcessCheck {
     Current,
     /// Drop it. It is probably a late frame of an earlier process.
     Outdated,
-    /// Drop it. It comes from a process on a copy of the member's data folder.
+    /// Drop it. It comes from a process on a copy of the member's data directory.
     Copy {
         /// The last address of the process that keeps the id.
         original: SocketAddr,
@@ -205,7 +205,7 @@ impl Processes {
                 }
             }
             // A frame from before the last restart. Long after it, the frame comes from an older
-            // copy of the data folder.
+            // copy of the data directory.
             Some(second)
                 if process.boot < current.boot && now.since(second.first_frame_at) <= long =>
             {

@@ -19,8 +19,8 @@ use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::member_info::JoinRequest;
 
-/// A refused copy of a data folder stays a problem for this time. It has stopped, but may be
-/// started again.
+/// A refused copy of a data directory is listed by `hivemind problems` for this time. It has
+/// stopped, but may be started again.
 const COPY_LIFETIME: Duration = Duration::from_secs(180);
 
 /// The owner of the key that a frame came from, as far as this node can tell.
@@ -33,7 +33,8 @@ pub(crate) enum KeyOwner {
     OutOfScope,
     /// Not a member as far as this node knows. It may have joined since.
     Unknown,
-    /// A process with the id and key of this node. It may run on a copy of this node's data folder.
+    /// A process with the id and key of this node. It may run on a copy of this node's data
+    /// directory.
     ThisNode,
 }
 
@@ -43,11 +44,11 @@ pub(crate) struct PeerTable {
     /// The last source address of each member, if the cluster state does not list it.
     sources: BTreeMap<NodeId, SocketAddr>,
     out_of_scope: OutOfScopePeers,
-    /// Copies of the data folders of members, by the key of the member.
+    /// Copies of the data directories of members, by the key of the member.
     copies: BTreeMap<PublicKey, RefusedCopy>,
 }
 
-/// A refused process on a copy of a member's data folder.
+/// A refused process on a copy of a member's data directory.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RefusedCopy {
     /// The address of the process that keeps the identity.

@@ -1,8 +1,8 @@
 //! Decides how far a node trusts a frame, by its sender, its message and the node's own phase.
 //!
 //! The connection proves the key of the sender, and the header claims an id. The receiver compares
-//! both with the cluster state, which yields a [`Sender`]. [`classify`] then has the whole rule, and
-//! no side effects. Only the frames of current members reach all subsystems.
+//! both with the cluster state, which yields a [`Sender`]. [`classify`] then has the whole rule,
+//! and no side effects. Only the frames of current members reach all subsystems.
 
 use hivemind_membership::protocol::message::{
     AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage,

@@ -1,4 +1,4 @@
-//! Decides when a subscriber may answer from its view. This is the only rule behind
+//! Decides when a subscriber may respond from its view. This is the only rule behind
 //! [`Condition::incomplete`](crate::view::Condition).
 //!
 //! The view has several sources. After a start, and after each new snapshot, the node waits for the
@@ -8,7 +8,7 @@
 //! |---|---|
 //! | current | at once |
 //! | stored | after a moment, in which the cluster can send newer data |
-//! | missing | after a time without progress. The source is a problem until it arrives |
+//! | missing | after a time without progress. `hivemind problems` reports the source until it arrives |
 //!
 //! A node that knows no other host stays incomplete. Its roles would take the cluster for empty.
 
@@ -20,12 +20,12 @@ use crate::ids::{Index, NodeName};
 use crate::machine::interface::source::{Source, SourceState};
 use crate::time::Time;
 
-/// The time after which a node uses its stored copies if it hears no leader.
+/// The time after which a node uses its caches if it hears no leader.
 const OFFLINE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The same if it hears one. The daemon reports its start to systemd after 3 s at the latest, and
-/// must answer by then.
+/// must respond by then.
 const STORED_TIMEOUT: Duration = Duration::from_millis(2_500);
-/// The time without progress after which a node answers without a missing source.
+/// The time without progress after which a node responds without a missing source.
 const MISSING_TIMEOUT: Duration = Duration::from_secs(10);
 /// Progress prolongs the wait up to this time.
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
@@ -64,8 +64,8 @@ pub(crate) struct Completeness {
     /// The last event of the old state with which the node has resumed. Its first synchronization
     /// covers only the hosts in that state.
     pub(crate) synced_from: Option<Index>,
-    /// The cache says that nothing was registered. A table that does not exist has no stored copy
-    /// that could say so.
+    /// The cache says that nothing was registered. A table that does not exist has no cache that
+    /// could say so.
     pub(crate) was_registry_empty: bool,
 }
 
@@ -77,7 +77,7 @@ impl Completeness {
     /// Makes the view incomplete, because the node starts, or begins to fetch the configs.
     pub(crate) fn begin_wait(&mut self, configs: SourceState, now: Time) {
         let since = match self.wait {
-            // A node without a copy gets all the time again: it may have waited long for its join.
+            // A node without a cache gets all the time again: it may have waited long for its join.
             Some(wait) if !self.is_missing(Source::Configs) => wait.since,
             Some(_) | None => now,
         };

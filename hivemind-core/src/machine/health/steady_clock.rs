@@ -75,7 +75,8 @@ impl SteadyClock {
             > MAX_CLOCK_STEP_MS
         {
             self.since = now.wall;
-            // Their answers were compared with the former date, so they may be asked again at once.
+            // Their responses were compared with the former date, so they may be asked again at
+            // once.
             self.asked.clear();
         }
         self.last = now;

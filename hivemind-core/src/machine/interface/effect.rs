@@ -42,11 +42,11 @@ pub enum Effect {
         /// The encoded frame.
         bytes: Bytes,
     },
-    /// Answer a request of the driver.
+    /// Respond to a request of the driver.
     Reply {
         /// The id of the request.
         request: RequestId,
-        /// The answer to it.
+        /// The response to it.
         reply: Reply,
     },
     /// The view changed.
@@ -75,7 +75,7 @@ pub enum Effect {
     /// Pass this to the host's [`Executor`](crate::runs::Executor). It may be dropped: a voter
     /// repeats it.
     Order(Order),
-    /// Read output of a command, and answer with [`Output`](crate::machine::MachineInput::Output).
+    /// Read output of a command, and respond with [`Output`](crate::machine::MachineInput::Output).
     /// It may be dropped.
     ReadOutput(OutputRequest),
     /// Log and count this report.
@@ -93,56 +93,56 @@ pub struct Destination {
     pub addresses: Vec<SocketAddr>,
 }
 
-/// The answer to a request of the driver.
+/// The response to a request of the driver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// Answers [`Publish`](crate::machine::MachineInput::Publish): the config is durable on this
-    /// node.
+    /// Responds to [`Publish`](crate::machine::MachineInput::Publish): the config is durable on
+    /// this node.
     Published {
         /// The seq of the config.
         seq: Seq,
     },
-    /// Answers [`Publish`](crate::machine::MachineInput::Publish): nothing was changed.
+    /// Responds to [`Publish`](crate::machine::MachineInput::Publish): nothing was changed.
     NotPublished(PublishError),
-    /// Answers [`Propose`](crate::machine::MachineInput::Propose).
+    /// Responds to [`Propose`](crate::machine::MachineInput::Propose).
     Proposed(Outcome),
-    /// Answers [`Read`](crate::machine::MachineInput::Read): reads of the view are now
+    /// Responds to [`Read`](crate::machine::MachineInput::Read): reads of the view are now
     /// linearizable.
     Readable {
         /// The view has at least this position.
         position: Position,
     },
-    /// Answers [`Read`](crate::machine::MachineInput::Read): the control plane did not answer in
-    /// time.
+    /// Responds to [`Read`](crate::machine::MachineInput::Read): the control plane did not respond
+    /// in time.
     NotReadable,
-    /// Answers [`ProposeToGroup`](crate::machine::MachineInput::ProposeToGroup).
+    /// Responds to [`ProposeToGroup`](crate::machine::MachineInput::ProposeToGroup).
     GroupOutcome(GroupOutcome),
-    /// Answers [`ReadGroup`](crate::machine::MachineInput::ReadGroup).
+    /// Responds to [`ReadGroup`](crate::machine::MachineInput::ReadGroup).
     GroupRead {
         /// Whether [`Machine::group_data`](crate::machine::Machine::group_data) is up to date for
-        /// the read. If not, the group did not answer in time, or this node has no copy of its
+        /// the read. If not, the group did not respond in time, or this node has no copy of its
         /// data.
         is_confirmed: bool,
     },
-    /// Answers [`QueryGroup`](crate::machine::MachineInput::QueryGroup), in the encoding of the
-    /// group's data. `None`: no voter could answer in time.
+    /// Responds to [`QueryGroup`](crate::machine::MachineInput::QueryGroup), in the encoding of the
+    /// group's data. `None`: no voter could respond in time.
     GroupAnswer(Option<Bytes>),
-    /// Answers [`ListProblems`](crate::machine::MachineInput::ListProblems).
+    /// Responds to [`ListProblems`](crate::machine::MachineInput::ListProblems).
     Problems {
         /// The problems of the cluster, the oldest first.
         problems: Vec<MemberProblem>,
-        /// Whether a voter has answered. Otherwise the list contains only the problems of this
+        /// Whether a voter has responded. Otherwise the list contains only the problems of this
         /// node.
         is_complete: bool,
     },
-    /// Answers [`ConfirmAtVoters`](crate::machine::MachineInput::ConfirmAtVoters).
+    /// Responds to [`ConfirmAtVoters`](crate::machine::MachineInput::ConfirmAtVoters).
     ConfirmedAtVoters {
         /// The voters that have not applied the events, or could not be reached.
         missing: Vec<NodeId>,
     },
-    /// Answers [`Recover`](crate::machine::MachineInput::Recover).
+    /// Responds to [`Recover`](crate::machine::MachineInput::Recover).
     Recovered(Result<(), RecoveryError>),
-    /// Answers [`AskAboutRuns`](crate::machine::MachineInput::AskAboutRuns).
+    /// Responds to [`AskAboutRuns`](crate::machine::MachineInput::AskAboutRuns).
     Runs(RunResponse),
 }
 
@@ -237,8 +237,8 @@ pub enum HaltReason {
         "this version of hivemind does not know {0}; install the version that the other nodes run, and start the node again; no data is lost"
     )]
     UnknownData(UnknownData),
-    /// This process runs on a copy of the data folder of another running process, which keeps the
-    /// id.
+    /// This process runs on a copy of the data directory of another running process, which keeps
+    /// the id.
     #[error(
         "another machine runs with a copy of this data directory, as the same member {node}. If \
          that one is the copy, stop it, and start this daemon again. Otherwise move this data \

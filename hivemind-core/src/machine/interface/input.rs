@@ -66,7 +66,7 @@ pub enum MachineInput {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// The machine of a peer has answered that no program listens at its port. See
+    /// The machine of a peer has reported that no process listens at its port. See
     /// `internal::overdue_leaders`.
     #[doc(hidden)]
     PortClosed {
@@ -93,7 +93,7 @@ pub enum MachineInput {
         /// The key of the peer.
         peer: PublicKey,
     },
-    /// None of a peer's addresses has answered for 1.2 s. This counts like several unanswered
+    /// None of a peer's addresses has responded for 1.2 s. This counts like several unanswered
     /// pings. Reported once per attempt to connect, which may continue.
     DialUnanswered {
         /// The key of the peer.
@@ -153,7 +153,7 @@ pub enum MachineInput {
         /// All addresses of seeds. They replace the known ones.
         addresses: Vec<SocketAddr>,
     },
-    /// Programs have registered something else for these hosts. See
+    /// Applications have registered something else for these hosts. See
     /// [`View::registered`](crate::view::View::registered).
     Registered {
         /// The new value for each host. `None`: nothing is registered any more.
@@ -200,14 +200,14 @@ pub enum MachineInput {
         /// The encoded command, with the credential of its caller.
         command: GroupRequest,
     },
-    /// Starts a linearizable read of a group's data, of which this node must have a copy.
+    /// Starts a linearizable read of a group's data, of which this node must have a replica.
     ReadGroup {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
         /// The group.
         group: GroupId,
     },
-    /// Asks about a group's data. A node without a copy of the data asks a voter.
+    /// Asks about a group's data. A node without a replica asks a voter.
     QueryGroup {
         /// Identifies the [`Reply`](crate::machine::Reply).
         request: RequestId,
@@ -215,7 +215,7 @@ pub enum MachineInput {
         group: GroupId,
         /// The query.
         query: GroupRequest,
-        /// Whether the answer must include everything that was committed before the query.
+        /// Whether the response must include everything that was committed before the query.
         is_linearizable: bool,
     },
     /// Waits until all voters have applied the events up to an index, but not for long.
@@ -255,18 +255,18 @@ pub enum MachineInput {
         request: RequestId,
         /// What the caller wants to know about runs.
         question: RunQuestion,
-        /// `None`: the request has the rights of the node.
+        /// `None`: the request has the permissions of the node.
         credential: Option<PresentedSecret>,
     },
-    /// The executor answers an [`Effect::Order`](crate::machine::Effect::Order), or its command has
-    /// ended.
+    /// The executor responds to an [`Effect::Order`](crate::machine::Effect::Order), or its command
+    /// has ended.
     RunProgress {
         /// The report for the voters.
         report: RunReport,
     },
-    /// Answers [`Effect::ReadOutput`](crate::machine::Effect::ReadOutput).
+    /// Responds to [`Effect::ReadOutput`](crate::machine::Effect::ReadOutput).
     Output {
-        /// The request that the executor has answered.
+        /// The request to which the executor has responded.
         request: OutputRequest,
         /// `None`: this host has no such output.
         chunk: Option<OutputChunk>,
@@ -288,13 +288,14 @@ pub enum MachineInput {
         /// The voter that should lead.
         target: NodeId,
     },
-    /// The node is about to stop. The state machines of programs store their states, and do not
+    /// The node is about to stop. The state machines of applications store their states, and do not
     /// continue afterwards. Regions flush their deferred entries. The driver goes on until
     /// `internal::is_ready_to_stop`.
     #[doc(hidden)]
     PrepareStop,
-    /// Asks the leader of a region or of the control plane to compare the copies now. It obeys the
-    /// voters of the group and of the cluster. The request can be lost. A survey shows the result.
+    /// Asks the leader of a region or of the control plane to compare the replicas now. It obeys
+    /// the voters of the group and of the cluster. The request can be lost. A survey shows the
+    /// result.
     #[doc(hidden)]
     CompareCopies {
         /// The Raft group.
@@ -326,7 +327,7 @@ pub enum MachineInput {
         /// The [id](crate::machine::CopyInfo::id) of the copy that the operator wants, even if
         /// another one is newer, or if it has another name.
         selected: Option<String>,
-        /// The copies of the other hosts that have answered.
+        /// The copies of the other hosts that have responded.
         others: Vec<HostCopies>,
     },
     /// Like [`MachineInput::PlanRegionRecovery`], with a backup as the copy. The node must have its
@@ -335,7 +336,7 @@ pub enum MachineInput {
     PlanRegionRestore {
         /// The region and its data.
         backup: Box<RegionBackup>,
-        /// The copies of the other hosts that have answered.
+        /// The copies of the other hosts that have responded.
         others: Vec<HostCopies>,
     },
     /// Sends a message about the backup of a region. It can be lost.
@@ -349,14 +350,14 @@ pub enum MachineInput {
     },
 }
 
-/// The answer to an input that the machine decides at once. An input with a [`RequestId`] gets a
+/// The response to an input that the machine decides at once. An input with a [`RequestId`] gets a
 /// [`Reply`](crate::machine::Reply) instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum InputAnswer {
     /// The id for [`MachineInput::PollSurvey`].
     SurveyStarted(SurveyId),
-    /// What the voters have answered so far. `None` if too many other surveys have begun since.
+    /// What the voters have reported so far. `None` if too many other surveys have begun since.
     Survey(Option<SurveyResult>),
     /// The statement for [`MachineInput::Recover`].
     RecoveryPlan(Result<Recovery, RecoveryError>),
@@ -364,7 +365,7 @@ pub enum InputAnswer {
     RegionRecoveryPlan(Result<ControlOperation, RegionRecoveryError>),
     /// Whether the copy existed, and was not in use.
     RegionCopyDeleted(bool),
-    /// The received frame has this message for the driver. Its sender has the right to it.
+    /// The received frame has this message for the driver. Its sender has permission to send it.
     #[doc(hidden)]
     Backup(BackupMessage),
 }

@@ -15,7 +15,7 @@ use crate::wire::event::LogEvent;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::site::SiteName;
 
-/// Answers requests from the state of one node, without asking others.
+/// Responds to requests from the state of one node, without asking others.
 #[derive(Clone, Copy)]
 pub struct Queries<'a> {
     /// `None` unless this node is a voter or learner.

@@ -1,6 +1,6 @@
 //! The sources of a view, for which a subscriber waits at its start.
 
-/// A part of the view that arrives by itself.
+/// A part of the view that arrives separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Source {
@@ -27,7 +27,7 @@ pub enum Source {
 pub enum SourceState {
     /// Nothing, or only a part.
     Missing,
-    /// Enough for answers, but it may be old.
+    /// Enough to respond, but it may be old.
     Stored,
     /// All that the cluster had at the start.
     Current,

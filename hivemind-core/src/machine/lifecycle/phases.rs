@@ -27,7 +27,7 @@ use crate::wire::event::VotingStatus;
 use crate::wire::feature::{self, MAX_LACKING};
 
 impl Machine {
-    /// Handles the answer to a request to join, to resume or to resync.
+    /// Handles the response to a request to join, to resume or to resync.
     pub(crate) fn handle_admission_answer(
         &mut self,
         peer: PublicKey,
@@ -133,11 +133,11 @@ impl Machine {
         cluster_state_cache::save_cluster_state(log.cluster_state(), &mut self.out);
     }
 
-    /// Tells all Raft groups of this node which members are voters and learners, and the rights of
-    /// all requests. Adopts the times of the cluster.
+    /// Tells all Raft groups of this node which members are voters and learners, and the
+    /// permissions of all requests. Adopts the times of the cluster.
     pub(crate) fn update_raft_members(&mut self) {
         let Some(log) = &self.event_log else { return };
-        // A recovery can go back to a state without times.
+        // A recovery can roll back to a state without times.
         self.settings
             .membership
             .clone_from(&self.own_settings.membership);
@@ -263,8 +263,9 @@ impl Machine {
         self.enter_phase(Phase::Resyncing);
     }
 
-    /// Resyncs because `peer` is too far ahead. That may be a neighbor in a site that is cut off,
-    /// and no snapshot may come for weeks. So a node with a site continues to work meanwhile.
+    /// Resyncs because `peer` is too far ahead. That may be a neighbor in a site that is
+    /// partitioned, and no snapshot may come for weeks. So a node with a site continues to work
+    /// meanwhile.
     pub(crate) fn start_resync_for(&mut self, peer: NodeId) {
         let state = self.event_log.as_ref().map(|log| log.cluster_state());
         if self.phase == Phase::Member

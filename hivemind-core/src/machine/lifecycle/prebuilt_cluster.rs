@@ -1,4 +1,4 @@
-//! Creates the data folders of a whole cluster, as they are after a power failure.
+//! Creates the data directories of a whole cluster, as they are after a power failure.
 //!
 //! Simulations of thousands of nodes start from these, because joining every node would take too
 //! long.
@@ -89,7 +89,7 @@ impl PrebuiltCluster {
             .expect("there is no snapshot to decode")
     }
 
-    /// The data folder of `node`, with its `own` config and the cached `configs` of others
+    /// The data directory of `node`, with its `own` config and the cached `configs` of others
     /// ([`cached_config`]). `None` if it is not a member.
     pub fn disk_of(
         &self,

@@ -59,7 +59,7 @@ pub struct Startup {
     /// supply seeds later.
     pub awaits_seeds: bool,
     /// The keys of the voters that admitted this node. A new node believes no one else about the
-    /// state of the cluster. Empty: it believes the first member that answers.
+    /// state of the cluster. Empty: it believes the first member that responds.
     pub first_voters: Vec<PublicKey>,
     /// If no data was recovered: bootstrap a new cluster instead of joining one.
     pub bootstrap: Option<ClusterBootstrap>,
@@ -119,13 +119,13 @@ pub struct ClusterBootstrap {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// The data folder belongs to a node with another name.
+    /// The data directory belongs to a node with another name.
     #[error(
         "the data directory belongs to the node {found}, not {expected}; choose another \
          directory or the old name"
     )]
     OtherName {
-        /// The name in the data folder.
+        /// The name in the data directory.
         found: NodeName,
         /// The requested name.
         expected: NodeName,

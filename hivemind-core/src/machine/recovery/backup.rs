@@ -74,7 +74,7 @@ pub enum BackupError {
 /// Why a backup cannot be restored.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum RestoreError {
-    /// The data is damaged, or a program of another version created it.
+    /// The data is damaged, or a binary of another version created it.
     #[error("the data of the Raft group {group} cannot be used: {error}")]
     Snapshot {
         /// The group.
@@ -127,7 +127,7 @@ impl BackupSource {
     /// the files that have one.
     ///
     /// # Errors
-    /// [`ReadError`]: a region is damaged on this node. Its repair begins by itself.
+    /// [`ReadError`]: a region is damaged on this node. Its repair begins automatically.
     pub fn try_encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
         let mut files = BTreeMap::new();
         for encoder in self.groups.values_mut() {
@@ -156,7 +156,7 @@ impl BackupSource {
         (backup, files)
     }
 
-    /// Leaves out a state machine whose program panics.
+    /// Leaves out a state machine whose application panics.
     fn encode_snapshots(&mut self) -> Backup {
         let encode = |encoder: &mut Box<dyn SnapshotEncoder + Send>| {
             let mut bytes = Vec::new();
@@ -164,7 +164,8 @@ impl BackupSource {
             Bytes::from(bytes)
         };
         let mut snapshots = BTreeMap::new();
-        // Each encoder is dropped at once, because a program must clone its state while one exists.
+        // Each encoder is dropped at once, because an application must clone its state while one
+        // exists.
         for (group, mut encoder) in std::mem::take(&mut self.groups) {
             if !group.is_state_machine() {
                 snapshots.insert(group, encode(&mut encoder));
@@ -197,8 +198,8 @@ impl Machine {
             .ok_or(BackupError::NotAVoter)?;
         let mut groups = BTreeMap::from([(GroupId::CONTROL, control)]);
         for (group, encoder) in self.groups.contents().encoders() {
-            // A program can install a state machine that the cluster lacks, or that has become a
-            // region.
+            // An application can install a state machine that the cluster lacks, or that has become
+            // a region.
             if !self.groups.is_unused(group) && self.groups.current(group) == group {
                 groups.insert(group, encoder.ok_or(BackupError::GroupUnavailable(group))?);
             }
@@ -237,7 +238,8 @@ impl Machine {
     }
 }
 
-/// The data of a state machine that waits on this node for its program. No leader can confirm it.
+/// The data of a state machine that waits on this node for its application. No leader can confirm
+/// it.
 pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
     let copy: Box<dyn SnapshotEncoder + Send> = Box::new(
         machine
@@ -313,7 +315,7 @@ impl RegionBackup {
     }
 }
 
-/// What a backup tells about a state machine without its program.
+/// What a backup tells about a state machine without its application.
 #[derive(Clone, Copy, Debug)]
 pub struct SavedStateMachine {
     /// The position after its last command.
@@ -495,7 +497,7 @@ impl DecodedBackup {
         now: Timestamp,
         keys: &dyn Keys,
     ) -> Result<Vec<Write>, RestoreError> {
-        // The state machine of a program is restored without its code, and never starts empty.
+        // The state machine of an application is restored without its code, and never starts empty.
         let groups: Vec<&InstalledGroup> =
             groups.iter().filter(|group| !group.is_program()).collect();
         let installed: BTreeSet<GroupId> = groups.iter().map(|group| group.id()).collect();

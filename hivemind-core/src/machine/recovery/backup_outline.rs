@@ -1,4 +1,4 @@
-//! Lets the tool of version 0.1.2 save a backup whose snapshots it cannot decode.
+//! Lets the CLI of version 0.1.2 save a backup whose snapshots it cannot decode.
 //!
 //! That tool reads four facts from a download: the cluster, the regions that are missing, the files
 //! that must follow, and whether records are lost. An *outline* states the first three as snapshots
@@ -25,7 +25,7 @@ const CONTROL_FORMAT: u8 = 6;
 /// A format of regions that begins with the list of files.
 const MANIFEST_FORMAT: u8 = 4;
 /// Version 0.1.2 saves a backup with this snapshot, but does not restore it: it asks for a newer
-/// program.
+/// application.
 const NEWER_SNAPSHOT: &[u8] = &[u8::MAX];
 
 /// The outline of a backup of the cluster. `None` if version 0.1.2 needs none, or must not report
@@ -36,7 +36,7 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
     if !state.has_feature(V0_1_3) {
         return None;
     }
-    // An outline cannot name lost records. The tool would replace the last backup that has them.
+    // An outline cannot name lost records. The CLI would replace the last backup that has them.
     let has_losses = |group: &GroupId| {
         backup
             .region(*group)
@@ -71,7 +71,7 @@ pub fn backup_outline(backup: &Backup) -> Option<BTreeMap<GroupId, Bytes>> {
         &mut control,
     );
 
-    // After an interrupted download, the tool keeps only the files that a snapshot names.
+    // After an interrupted download, the CLI keeps only the files that a snapshot names.
     let mut files = empty_snapshot();
     files.push(MANIFEST_FORMAT);
     codec::encode_into(&Vec::from_iter(backup.files()), &mut files);

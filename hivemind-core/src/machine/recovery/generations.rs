@@ -39,7 +39,7 @@ use crate::wire::recovery::{Recovery, SignedRecovery};
 const MAX_DISCARDED: usize = 1000;
 
 impl Machine {
-    /// Whether the control plane works, but this voter's copy of the region `global` has had no
+    /// Whether the control plane works, but this voter's replica of the region `global` has had no
     /// leader for long. Other voters may have lost theirs. Only a recovery of the cluster continues
     /// the region then.
     pub fn lacks_only_global(&self) -> bool {
@@ -180,7 +180,7 @@ impl Machine {
             .flat_map(|(&group, log)| replace_log(group, log))
             .collect();
         if let Some(identity) = &mut self.identity {
-            // The log of a state machine may wait for its program.
+            // The log of a state machine may wait for its application.
             let waits = |group: &GroupId| {
                 group.is_fixed_group()
                     && self.copies.waiting_groups().any(|waiting| waiting == group)
@@ -316,8 +316,8 @@ impl Machine {
         Ok(())
     }
 
-    /// Lets a host of a ship go back to its former generation if its link has failed before the new
-    /// state arrived. Its site must work meanwhile. It follows again at the next notice.
+    /// Lets a host of a ship roll back to its former generation if its link has failed before the
+    /// new state arrived. Its site must work meanwhile. It follows again at the next notice.
     pub(crate) fn postpone_recovery_if_cut_off(&mut self) {
         let Some((identity, log)) = self.identity.as_ref().zip(self.event_log.as_ref()) else {
             return;

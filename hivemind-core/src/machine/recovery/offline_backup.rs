@@ -1,8 +1,8 @@
-//! Creates a backup from the data folders of stopped nodes.
+//! Creates a backup from the data directories of stopped nodes.
 //!
-//! The folders can have several copies of a group: in use, damaged, or set aside. The backup takes
-//! the newest one of the control plane, and then of each region that this knows. It leaves out an
-//! entry that can be read only if the operator says so, and then all later ones too.
+//! The directories can have several copies of a group: in use, damaged, or set aside. The backup
+//! takes the newest one of the control plane, and then of each region that this knows. It leaves
+//! out an entry that can be read only if the operator says so, and then all later ones too.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -138,7 +138,7 @@ impl OfflineBackup {
         }
     }
 
-    /// Offers the cache of a folder, in case the log of the control plane is damaged.
+    /// Offers the cache of a directory, in case the log of the control plane is damaged.
     pub fn add_cache(&mut self, place: String, cache: &[(Bytes, Bytes)]) {
         let Some(mut cluster_state) = cached_cluster_state(cache) else {
             return;
@@ -190,8 +190,8 @@ impl OfflineBackup {
         Ok(state)
     }
 
-    /// Like [`OfflineBackup::assemble`], for one created region. The folder of any of its voters is
-    /// enough.
+    /// Like [`OfflineBackup::assemble`], for one created region. The directory of any of its voters
+    /// is enough.
     ///
     /// # Errors
     /// [`OfflineError`].
@@ -242,7 +242,7 @@ impl OfflineBackup {
         files: &Arc<dyn Files>,
         keys: &dyn Keys,
     ) -> Result<ClusterState, OfflineError> {
-        // The folder of a plain host has only a cache.
+        // The directory of a non-voter has only a cache.
         if self.copies.is_empty() {
             return Err(OfflineError::NoControlPlane);
         }

@@ -143,7 +143,7 @@ impl OperatorChanges {
             .flat_map(EventLog::recent_events)
             .filter(|logged| logged.index > last)
         {
-            // Nobody has to repeat what the cluster did by itself.
+            // Nobody has to repeat what the cluster did automatically.
             if let Some(event) = logged.event().ok().filter(is_caused_by_person)
                 && !logged.is_ephemeral_departure()
             {
@@ -155,7 +155,7 @@ impl OperatorChanges {
                 changes.entry(logged.index).or_insert_with(describe);
             }
         }
-        // A notice has only room for the first ones.
+        // A notice has space only for the first ones.
         let mut changes: Vec<OperatorChange> = changes.into_values().collect();
         changes.sort_by_key(|change| !change.is_revocation);
         changes.into_iter().map(|change| change.text).collect()

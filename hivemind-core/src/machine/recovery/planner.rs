@@ -154,8 +154,8 @@ impl RecoveryPlanner<'_> {
             .ok_or(RecoveryError::NotAVoter)
     }
 
-    /// The members that do not answer this node. Empty if most do not, because the fault may be on
-    /// this side.
+    /// The members that do not respond to this node. Empty if most do not, because the fault may be
+    /// on this side.
     fn absent_members(&self) -> BTreeSet<NodeId> {
         let Some(state) = self.state else {
             return BTreeSet::new();

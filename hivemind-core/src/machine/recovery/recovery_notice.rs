@@ -79,7 +79,7 @@ pub(crate) fn is_current(notice: &Problem, now: Timestamp) -> bool {
 /// Whether a person caused an event, so that it must be repeated if it is lost.
 pub(crate) fn is_caused_by_person(event: &Event) -> bool {
     match event {
-        // A member that failed joins again by itself.
+        // A member that failed joins again automatically.
         Event::Joined { member, .. } => member.first_joined == member.joined,
         // The cluster chooses the voters of a region.
         Event::RegionChanged { region, .. } => {

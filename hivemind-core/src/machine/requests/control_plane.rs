@@ -63,8 +63,8 @@ impl Machine {
 
     /// Sends a command to the leader.
     pub(crate) fn propose(&mut self, command: ControlOperation, origin: ProposalOrigin) {
-        // A request that no leader can answer is refused at once. Later, nobody could tell whether
-        // a voter has it in its log.
+        // A request to which no leader can respond is refused at once. Later, nobody could tell
+        // whether a voter has it in its log.
         let is_hopeless = matches!(origin, ProposalOrigin::Driver(_))
             && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
@@ -202,7 +202,7 @@ impl Machine {
         }
     }
 
-    /// Gives up requests whose deadline has passed, and repeats others that are due.
+    /// Gives up requests whose deadline has passed, and retries others that are due.
     pub(crate) fn expire_requests(&mut self) {
         let (proposals, reads) = self.requests.take_expired(self.now.time);
         for pending in proposals {

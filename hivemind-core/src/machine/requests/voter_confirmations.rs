@@ -1,7 +1,7 @@
 //! Waits until all voters have applied an event.
 //!
-//! Voters check the rights of requests for records with their own view. A change of rights is
-//! complete when each of them has applied it.
+//! Voters check the permissions of requests for records with their own view. A change of
+//! permissions is complete when each of them has applied it.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::region::RegionInfo;
 
-/// A voter that has not confirmed the event after this time is named in the answer.
+/// A voter that has not confirmed the event after this time is named in the response.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The time between two pings to a voter that has not confirmed the event.
 const PING_INTERVAL: Duration = Duration::from_millis(100);
@@ -42,8 +42,8 @@ pub(crate) struct VoterConfirmations {
 }
 
 impl VoterConfirmations {
-    /// Answers the request when all voters and learners of all Raft groups have applied the events
-    /// up to `index`.
+    /// Responds to the request when all voters and learners of all Raft groups have applied the
+    /// events up to `index`.
     pub(crate) fn start(
         &mut self,
         request: RequestId,
@@ -92,7 +92,7 @@ impl VoterConfirmations {
         }
     }
 
-    /// Answers the requests that are complete or too old.
+    /// Responds to the requests that are complete or too old.
     fn answer_confirmed(
         &mut self,
         state: Option<&ClusterState>,
@@ -104,7 +104,7 @@ impl VoterConfirmations {
         if let Some(state) = state {
             self.on_applied(own, state.position().index);
             for pending in &mut self.pending {
-                // A node whose membership has ended answers no requests.
+                // A node whose membership has ended responds to no requests.
                 pending.missing.retain(|node| state.is_member(*node));
             }
         }
@@ -124,8 +124,8 @@ impl VoterConfirmations {
         }
     }
 
-    /// Pings the voters that have not confirmed an event. Their answers contain their position, and
-    /// the ping itself tells them that they are behind.
+    /// Pings the voters that have not confirmed an event. Their responses contain their position,
+    /// and the ping itself tells them that they are behind.
     fn ping_unconfirmed(&mut self, ctx: &mut Context<'_>) {
         let own = ctx.node;
         let missing: BTreeSet<NodeId> = self

@@ -1,8 +1,8 @@
 //! Asks the voters of all Raft groups whether they could take part in a decision now.
 //!
 //! The cluster state only says which members should vote. A survey sends reads to each of them. A
-//! voter that answers a linearizable read has a copy, hears a leader, and has applied everything
-//! that was committed before. All versions answer such reads.
+//! voter that responds to a linearizable read has a replica, hears a leader, and has applied
+//! everything that was committed before. All versions respond to such reads.
 //!
 //! A read does not show damage in other records. So with the feature `records-3`, each host of a
 //! region also reports on its copy.
@@ -37,21 +37,21 @@ const MAX_SURVEYS: usize = 64;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SurveyId(u64);
 
-/// What the voters have answered so far.
+/// What the voters have reported so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SurveyResult {
     /// The control plane, and all regions and state machines, except those on other ships.
     pub groups: BTreeMap<GroupId, GroupHealth>,
-    /// Whether every voter has answered or is known to be down.
+    /// Whether every voter has responded or is known to be down.
     pub is_complete: bool,
 }
 
 #[derive(Debug, Default)]
 struct Survey {
-    /// The groups with their voters at the start, and the answers.
+    /// The groups with their voters at the start, and the responses.
     groups: BTreeMap<GroupId, GroupHealth>,
-    /// The voters whose last answer is still missing.
+    /// The voters whose last response is still missing.
     pending: BTreeSet<(GroupId, NodeId)>,
     /// The voters and learners whose report is still missing.
     pending_reports: BTreeSet<(GroupId, NodeId)>,
@@ -73,7 +73,7 @@ impl Survey {
     }
 
     /// Call this before the reads are sent, so that the report of a damaged copy arrives before
-    /// their answers.
+    /// their responses.
     fn ask_for_reports(
         &mut self,
         id: SurveyId,
@@ -131,7 +131,7 @@ impl Surveys {
             .into_iter()
             .filter(|(group, _)| *group != GroupId::CONTROL)
         {
-            // Without a leader, only the first read shows whether the voter has a copy.
+            // Without a leader, only the first read shows whether the voter has a replica.
             for is_linearizable in [false, true] {
                 let id = ProposalId {
                     node: ctx.node,
@@ -223,8 +223,8 @@ impl Surveys {
         })
     }
 
-    /// Answers the request for a report, or records a report. Returns whether the message is one
-    /// of these.
+    /// Responds to the request for a report, or records a report. Returns whether the message is
+    /// one of these.
     pub(crate) fn handle_report_message(
         &mut self,
         from: NodeId,
@@ -264,7 +264,7 @@ impl Surveys {
         true
     }
 
-    /// Records what a voter knows about the comparison of a group's copies.
+    /// Records what a voter knows about the comparison of a group's replicas.
     pub(crate) fn record_comparison(
         &mut self,
         survey: u64,
@@ -280,7 +280,7 @@ impl Surveys {
         }
     }
 
-    /// Sends a read to each voter of the control plane that has not answered. The leader answers
+    /// Sends a read to each voter of the control plane that has not responded. The leader responds
     /// through the voter that has forwarded the last read of this node, so that each round may only
     /// confirm one.
     fn ask_control_plane_voters(
@@ -316,7 +316,7 @@ impl Surveys {
         }
     }
 
-    /// Records a message if it answers a read of a survey. Returns whether it does.
+    /// Records a message if it responds to a read of a survey. Returns whether it does.
     pub(crate) fn handle_answer(
         &mut self,
         from: NodeId,
@@ -465,7 +465,7 @@ impl SurveyView<'_> {
             BTreeMap::from([(GroupId::CONTROL, with_voters_of_cluster(state, control))]);
         for group in self.groups.overview().statuses().map(|status| status.group) {
             // Until the feature `v0-1-3` is on, a state machine has the voters of the cluster, and
-            // only its program knows it.
+            // only its application knows it.
             let is_unlisted = group.is_state_machine()
                 && !group.is_created_region()
                 && !self.groups.is_missing(group);

@@ -241,7 +241,7 @@ impl Machine {
                     self.start_resync();
                 }
             }
-            // If a process on a copy of the data folder changed the addresses, it has probably
+            // If a process on a copy of the data directory changed the addresses, it has probably
             // published a config too.
             Event::AddressesChanged { node, .. } if *node == own && self.phase == Phase::Member => {
                 if let Some(log) = &self.event_log {

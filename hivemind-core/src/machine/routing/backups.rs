@@ -36,7 +36,7 @@ impl BackupRelay {
     }
 
     /// Only a voter of the cluster gets a backup, because it may read all records anyway. A host
-    /// answers only for itself.
+    /// responds only for itself.
     pub(super) fn handle_message(
         &mut self,
         from: NodeId,
@@ -57,7 +57,7 @@ impl BackupRelay {
         Ok(())
     }
 
-    /// All answers take one channel, so an empty chunk never overtakes a large one.
+    /// All responses take one channel, so an empty chunk never overtakes a large one.
     fn transmit(to: NodeId, message: BackupMessage, ctx: &mut Context<'_>) {
         let channel = if message.is_request() {
             Channel::Ordered

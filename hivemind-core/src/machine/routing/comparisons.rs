@@ -1,4 +1,4 @@
-//! Passes the messages about the comparison of copies to their Raft group, or to a survey.
+//! Passes the messages about the comparison of replicas to their Raft group, or to a survey.
 
 use std::collections::BTreeSet;
 
@@ -21,14 +21,14 @@ use crate::wire::recovery::Recovery;
 /// Counts the scrubs of the logs on disk, which the driver runs with each requested comparison.
 #[derive(Debug, Default)]
 pub(crate) struct LogScrubs {
-    /// How often operators have asked this node to compare a copy.
+    /// How often operators have asked this node to compare a replica.
     requested: u64,
     /// For how many of these requests the driver has checked the logs.
     pub(crate) finished: u64,
 }
 
-/// What a node knows about the comparison of a group's copies. `None` if it has no copy, or if the
-/// group is not compared.
+/// What a node knows about the comparison of a group's replicas. `None` if it has no copy, or if
+/// the group is not compared.
 pub fn comparison(machine: &Machine, group: GroupId) -> Option<ComparisonStatus> {
     status_of(group, machine.control.as_deref(), &machine.groups)
 }
@@ -44,8 +44,8 @@ fn status_of(
     }
 }
 
-/// How often operators have asked a node to compare a copy. Its driver then checks the logs on disk
-/// too.
+/// How often operators have asked a node to compare a replica. Its driver then checks the logs on
+/// disk too.
 pub fn requested_scrubs(machine: &Machine) -> u64 {
     machine.log_scrubs.requested
 }
@@ -78,7 +78,7 @@ pub fn continues_outvoted_copy(machine: &Machine, recovery: &Recovery) -> bool {
             .any(|copy| copy.group == GLOBAL && copy.is_replica && copy.differs)
 }
 
-/// The members that may have a copy of a group.
+/// The members that may have a replica of a group.
 fn hosts_of(group: GroupId, state: &ClusterState) -> BTreeSet<NodeId> {
     if group.is_created_region() {
         state
@@ -152,7 +152,7 @@ impl ComparisonRouter<'_> {
             self.log_scrubs.requested += 1;
         }
         match message {
-            // The machine answers, because the worker of a replica may be busy.
+            // The machine responds, because the worker of a replica may be busy.
             ComparisonMessage::StatusWanted { survey } => {
                 if let Some(mut status) = status_of(group, self.control.as_deref(), self.groups) {
                     status.is_checking |= self.log_scrubs.finished < self.log_scrubs.requested;

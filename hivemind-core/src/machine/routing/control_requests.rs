@@ -112,8 +112,8 @@ impl ControlRequests<'_> {
         }
     }
 
-    /// Handles the index that the view must reach before a read is answered. `None` if the control
-    /// plane cannot tell now.
+    /// Handles the index that the view must reach before a read gets its response. `None` if the
+    /// control plane cannot tell now.
     pub(crate) fn on_read_index(&mut self, id: ProposalId, index: Option<Index>) {
         let must_give_up = self.is_degraded;
         if let Some(request) = self

@@ -171,7 +171,7 @@ impl Machine {
         from: NodeId,
         message: ControlGroupMessage,
     ) -> Result<(), DropReason> {
-        // The member that has taken the request may not hear the running process. It repeats the
+        // The member that has taken the request may not hear the running process. It retries the
         // proposal.
         if let ControlGroupMessage::Forward(proposal) = &message
             && let ControlOperation::Join(join) = &proposal.command

@@ -33,7 +33,7 @@ impl Machine {
         if self.phase == Phase::Stopped {
             return;
         }
-        // A node that says that it is ready must answer, so the roles get this view without any
+        // A node that says that it is ready must respond, so the roles get this view without any
         // delay.
         if self.source_tracker().update_completeness() {
             self.condition_updater().update();
@@ -50,8 +50,9 @@ impl Machine {
         if let Some(retry_at) = self.roles.next_retry(self.now.time) {
             self.timers.set(retry_at, Timer::Roles);
         }
-        // Reads are answered only now: between two events that arrived together, the view would
-        // combine the cluster state after the later one with the configs after the earlier one.
+        // Reads get their responses only now: between two events that arrived together, the view
+        // would combine the cluster state after the later one with the configs after the earlier
+        // one.
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for request in self.requests.take_readable(position.index) {
                 self.control_requests().finish_read(request, Some(position));
@@ -285,7 +286,7 @@ impl Machine {
                     &cluster_context(log, &self.membership),
                     &mut context!(self),
                 );
-                // The new position may include joins that wait for an answer.
+                // The new position may include joins that wait for a response.
                 self.admission_gate().answer_granted_joins();
             }
         }

@@ -124,7 +124,7 @@ impl RunRouter<'_> {
         }
     }
 
-    /// Asks this node if it can answer, otherwise another voter.
+    /// Asks this node if it can respond, otherwise another voter.
     pub(crate) fn ask(
         &mut self,
         request: RequestId,
@@ -188,7 +188,8 @@ impl RunRouter<'_> {
         }
     }
 
-    /// On a voter: answers the request of a member, or forwards it to the home voter of its target.
+    /// On a voter: responds to the request of a member, or forwards it to the home voter of its
+    /// target.
     fn serve_request(
         &mut self,
         from: NodeId,

@@ -171,7 +171,7 @@ fn wanted_hosts(view: &View) -> BTreeSet<NodeId> {
         .collect()
 }
 
-/// The members that are in the answers of a limited ship, or to which it sends.
+/// The members that are in rotation on a limited ship, or to which it sends.
 fn used_members(view: &View, source: Option<NodeId>) -> BTreeSet<NodeId> {
     let state = &view.cluster_state;
     let mut used = wanted_hosts(view);

@@ -156,7 +156,7 @@ impl SourceTracker<'_> {
             self.completeness.set(Source::Ports, SourceState::Stored);
         }
 
-        // A node is only in these phases because a member has answered.
+        // A node is only in these phases because a member has responded.
         let is_online = self.condition_monitor.last_leader_contact().is_some()
             || matches!(self.phase, Phase::Joining | Phase::Resyncing);
         let has_answers = !self.completeness.is_missing(Source::Configs)

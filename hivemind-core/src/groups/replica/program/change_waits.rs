@@ -1,4 +1,4 @@
-//! Queries that wait until the state of a program changes. They run none of its code.
+//! Queries that wait until the state of an application changes. They run none of its code.
 //!
 //! A reader gets the [`StateMark`] first, then reads the state, and then waits for a later mark. So
 //! it notices each command that its read has not seen.
@@ -23,8 +23,8 @@ use crate::wire::codec;
 /// The stream that a grant for a state machine must cover. Its region is the name of the state
 /// machine.
 pub const GRANTED_STREAM: &str = "state";
-/// The first bytes of a wait and of its answer. They are not JSON, so a voter of version 0.1.2
-/// answers with an error.
+/// The first bytes of a wait and of its response. They are not JSON, so a voter of version 0.1.2
+/// responds with an error.
 const PREFIX: &[u8] = b"\0mark";
 /// The maximum size of a wait, in bytes.
 const MAX_BYTES: usize = 64;
@@ -40,13 +40,13 @@ pub struct StateMark {
 }
 
 impl StateMark {
-    /// A query for the mark of a voter. The answer comes when that is later than `seen`, or after
+    /// A query for the mark of a voter. The response comes when that is later than `seen`, or after
     /// [`QUERY_WAIT`].
     pub fn query(seen: Option<StateMark>) -> Vec<u8> {
         codec::encode(&with_prefix(&seen))
     }
 
-    /// `None` if the reader lacks the right, or the voter knows no such query.
+    /// `None` if the reader lacks the permission, or the voter knows no such query.
     pub fn of_answer(answer: &[u8]) -> Option<StateMark> {
         without_prefix(answer)
     }
@@ -98,7 +98,7 @@ impl ChangeWaits {
         true
     }
 
-    /// Answers those for which `mark` is new, or whose time is over.
+    /// Responds to those for which `mark` is new, or whose time is over.
     pub(super) fn answer(
         &mut self,
         mark: StateMark,

@@ -1,12 +1,12 @@
-//! Runs the code of a program beside its Raft group, so that a slow query, clone or restore causes
-//! no election.
+//! Runs the code of an application beside its Raft group, so that a slow query, clone or restore
+//! causes no election.
 //!
-//! The state of a program serves one thread at a time. So these take turns, in this order:
+//! The state of an application serves one thread at a time. So these take turns, in this order:
 //!
 //! 1. A job does the [preparation](ReplicatedData::preparation): it restores a snapshot, or
 //!    separates the state from its clones.
 //! 2. The worker of the group applies some commands.
-//! 3. A job answers queries, until the next tick.
+//! 3. A job responds to queries, until the next tick.
 //!
 //! During a job, the replica stores entries, commits and votes as usual. Only the commands wait.
 //! That is safe, because Raft lets a state lag behind its log, and a read waits for the entries
@@ -58,7 +58,7 @@ pub(crate) struct ProgramRunner {
 }
 
 impl ProgramRunner {
-    /// Takes a query. Its answer follows once.
+    /// Takes a query. Its response follows once.
     pub(crate) fn ask(
         &mut self,
         requester: Asker,
@@ -178,7 +178,7 @@ impl ProgramRunner {
         ctx: &mut Context<'_>,
     ) {
         self.ticked_at = Some(ctx.now.time);
-        // If a replay has changed results, the former program can still get them back from the log.
+        // If a replay has changed results, the former binary can still get them back from the log.
         let keeps_log = group
             .state()
             .is_some_and(|state| state.contradicts(ctx.node));
@@ -275,7 +275,7 @@ fn is_prepared<D: ReplicatedData>(state: &ReplicatedState<D>) -> bool {
     state.data.preparation().is_none()
 }
 
-/// The node whose rights a query has.
+/// The node whose permissions a query has.
 fn sender_of(requester: Asker, own: NodeId) -> NodeId {
     if let Asker::Node(id) = requester {
         id.node

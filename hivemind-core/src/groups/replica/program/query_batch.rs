@@ -24,7 +24,7 @@ const MAX_QUERY_BYTES: usize = 64 << 10;
 struct Item {
     requester: Asker,
     query: GroupRequest,
-    /// `None` inside: this voter cannot answer.
+    /// `None` inside: this voter cannot respond.
     answer: OnceLock<Option<Bytes>>,
 }
 
@@ -33,13 +33,13 @@ pub(super) struct QueryBatch {
     /// The first item that is not taken. The job takes one at a time, and [`QueryBatch::close`]
     /// takes all the rest.
     untaken: Arc<AtomicUsize>,
-    /// The items whose answers are still to come from the job.
+    /// The items whose responses are still to come from the job.
     open: std::ops::Range<usize>,
 }
 
 impl QueryBatch {
-    /// Takes the first queries. Returns them with the work that answers them from `data`, on the
-    /// node `own`.
+    /// Takes the first queries. Returns them with the work that responds to them from `data`, on
+    /// the node `own`.
     pub(super) fn take<D: ReplicatedData>(
         queries: &mut VecDeque<(Asker, GroupRequest)>,
         data: D,
@@ -81,7 +81,7 @@ impl QueryBatch {
     }
 
     /// Lets the job end after its current query, and returns the later ones to the queue. Passes on
-    /// the answers so far.
+    /// the responses so far.
     pub(super) fn close(
         &mut self,
         queries: &mut VecDeque<(Asker, GroupRequest)>,
@@ -107,7 +107,7 @@ impl QueryBatch {
         }
     }
 
-    /// The origins of the queries that have no answer yet. They get none from this batch, which
+    /// The origins of the queries that have no response yet. They get none from this batch, which
     /// must be closed.
     pub(super) fn give_up(&mut self) -> impl Iterator<Item = Asker> {
         let open = std::mem::take(&mut self.open);

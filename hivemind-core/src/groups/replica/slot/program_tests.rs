@@ -1,4 +1,4 @@
-//! Tests of replicas that run a program. A job takes as long as a test keeps it.
+//! Tests of replicas that run an application. A job takes as long as a test keeps it.
 
 use std::time::Duration;
 

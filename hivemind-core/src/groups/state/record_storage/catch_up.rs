@@ -29,7 +29,7 @@ pub(crate) struct RecordReceiver<D> {
     pub(super) catch_up: CatchUp,
     /// The index of the snapshot at which it aims.
     index: u64,
-    /// `None` after the leader has stopped answering. What has arrived stays for the next offer.
+    /// `None` after the leader has stopped responding. What has arrived stays for the next offer.
     offer: Option<Box<Offer<ReplicatedState<D>>>>,
     /// The request without a response, with its number.
     open: Option<(u64, Question)>,

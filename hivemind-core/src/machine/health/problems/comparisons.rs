@@ -1,5 +1,5 @@
-//! The problems that the comparison of copies finds. An outvoted voter of a region reports its own
-//! state.
+//! The problems that the comparison of replicas finds. An outvoted voter of a region reports its
+//! own state.
 
 use std::collections::BTreeSet;
 

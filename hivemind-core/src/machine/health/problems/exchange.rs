@@ -31,7 +31,7 @@ use crate::time::Now;
 use crate::view::View;
 use crate::wire::feature::V0_1_3;
 
-/// The whole list behind the last [`Reply::Problems`], which has room only for kinds and texts.
+/// The whole list behind the last [`Reply::Problems`], which has space only for kinds and texts.
 pub fn last_problem_list(machine: &Machine) -> ProblemList {
     machine.problems.last_list.clone()
 }
@@ -133,7 +133,7 @@ impl ProblemExchange<'_> {
         }
     }
 
-    /// Answers a request of the driver, or asks the voters.
+    /// Responds to a request of the driver, or asks the voters.
     pub(crate) fn list(&mut self, request: RequestId) {
         if self.knows_all_problems() {
             return self.reply_with_problems(&[request], self.known_problems(MAX_LISTED));
@@ -143,7 +143,7 @@ impl ProblemExchange<'_> {
         self.send_symptoms(&voters, SymptomsMessage::Request);
     }
 
-    /// Answers the requests for which no voter has answered in time.
+    /// Responds to the requests for which no voter has sent a list in time.
     fn expire_requests(&mut self) {
         let expired = self
             .monitor
@@ -161,7 +161,7 @@ impl ProblemExchange<'_> {
 
     fn reply_with_problems(&mut self, requests: &[RequestId], mut list: ProblemList) {
         // No member reports this kind to others, so it is from this node, or from the voter that
-        // has answered. If that voter has no quorum either, the link of a ship is not the cause.
+        // has responded. If that voter has no quorum either, the link of a ship is not the cause.
         let without_quorum = list
             .reports
             .iter()

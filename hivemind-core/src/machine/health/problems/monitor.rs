@@ -30,20 +30,20 @@ const CHANGE_REPORT_TIME: Duration = Duration::from_secs(20);
 const REPORT_LIFETIME: Duration = Duration::from_secs(100);
 /// The maximum number of members whose problems a voter keeps.
 const MAX_MEMBERS: usize = 1_000;
-/// The maximum number of problems in one answer.
+/// The maximum number of problems in one response.
 pub(crate) const MAX_LISTED: usize = 1_000;
 /// A statement about a recovery counts for this long. The nodes of the new generation repeat it.
 const UNCONFIRMED_LIFETIME: Duration = Duration::from_secs(60);
-/// A member that does not answer this node is only a problem after this time. A failed member is
-/// removed sooner.
+/// `hivemind problems` reports a member that does not respond to this node only after this time. A
+/// failed member is removed sooner.
 const MIN_SILENCE: Duration = Duration::from_secs(8);
-/// A member that has not answered is pinged again this often. SWIM alone would ask it once a minute
-/// in a large neighborhood.
+/// A member that has not responded is pinged again this often. SWIM alone would ask it once a
+/// minute in a large neighborhood.
 const PING_INTERVAL: Duration = Duration::from_secs(3);
 /// The maximum number of members that are observed like this. If there are more, the fault is
 /// probably on this host.
 const MAX_UNANSWERED: usize = 16;
-/// A voter must answer a request within this time.
+/// A voter must respond to a request within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The same on a slow link.
 const MAX_ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
@@ -84,7 +84,7 @@ fn rank(symptom: &Symptom) -> (bool, bool) {
     (symptom.is_notice(), !symptom.explanations.is_empty())
 }
 
-/// Counts the problems for which a list has no room, without the notices. `location` says where
+/// Counts the problems for which a list has no space, without the notices. `location` says where
 /// they are listed.
 fn count_of<'a>(
     omitted: impl Iterator<Item = &'a LastingSymptom>,
@@ -173,14 +173,15 @@ pub(crate) struct ProblemMonitor {
     pub(crate) driver_symptoms: Vec<Symptom>,
     pub(super) drain: OwnDrain,
     pub(super) missed_rollouts: MissedRollouts,
-    /// The last answer to a request of the driver.
+    /// The last response to a request of the driver.
     pub(super) last_list: ProblemList,
     /// Whether its last check has found damage in a Raft log or snapshot.
     pub(crate) has_damaged_logs: bool,
     /// The last time when a node said that the cluster was recovered, without the required
     /// signature, and the host that would be the only voter.
     unconfirmed_recovery: Option<(Time, String)>,
-    /// Members that did not answer a ping or an attempt to connect, and sent nothing since then.
+    /// Members that did not respond to a ping or an attempt to connect, and sent nothing since
+    /// then.
     unanswered: BTreeMap<NodeId, Time>,
     /// When these members were last pinged.
     pinged_at: Time,
@@ -200,7 +201,7 @@ pub(crate) struct ProblemMonitor {
     pub(crate) restarted_at: Option<Time>,
     /// On a voter: the problems of the other members, and when they arrived.
     reported: BTreeMap<NodeId, (Vec<LastingSymptom>, Time)>,
-    /// Requests of the driver that wait for the answer of a voter, and since when.
+    /// Requests of the driver that wait for the response of a voter, and since when.
     waiting: Vec<(RequestId, Time)>,
 }
 
@@ -212,7 +213,8 @@ impl ProblemMonitor {
             .any(|symptom| symptom.kind == ProblemKind::DiskFull)
     }
 
-    /// A member did not answer a ping or an attempt to connect. It may still answer other members.
+    /// A member did not respond to a ping or an attempt to connect. It may still respond to other
+    /// members.
     pub(crate) fn on_unanswered_ping(&mut self, node: NodeId, now: Time) {
         if self.unanswered.len() < MAX_UNANSWERED {
             self.unanswered.entry(node).or_insert(now);
@@ -241,7 +243,7 @@ impl ProblemMonitor {
         self.unanswered.keys().copied().collect()
     }
 
-    /// The members that have not answered several pings.
+    /// The members that have not responded to several pings.
     pub(crate) fn without_answer(&self, now: Time) -> impl Iterator<Item = NodeId> {
         let unanswered = self
             .unanswered
@@ -538,12 +540,12 @@ impl ProblemMonitor {
         PlannedStops::find(state, control, reports, now)
     }
 
-    /// A request of the driver waits for the answer of a voter.
+    /// A request of the driver waits for the response of a voter.
     pub(crate) fn wait_for_answer(&mut self, request: RequestId, now: Time) {
         self.waiting.push((request, now));
     }
 
-    /// A voter has answered. Returns the requests that waited for that.
+    /// A voter has responded. Returns the requests that waited for that.
     pub(crate) fn take_waiting(&mut self) -> Vec<RequestId> {
         std::mem::take(&mut self.waiting)
             .into_iter()
@@ -551,9 +553,9 @@ impl ProblemMonitor {
             .collect()
     }
 
-    /// The requests that no voter has answered in time.
+    /// The requests to which no voter has responded in time.
     pub(crate) fn take_expired(&mut self, links: &Links, now: Time) -> Vec<RequestId> {
-        // An operator waits, and the node's own problems are better than no answer.
+        // An operator waits, and the node's own problems are better than no response.
         let deadline = |since: Time| {
             links
                 .to_any()

@@ -1,4 +1,4 @@
-//! Finds the hosts that are down, and the sites that are cut off.
+//! Finds the hosts that are down, and the partitioned sites.
 //!
 //! They follow from the replicated state, and from the failure reports that all voters get.
 //! So each voter lists the same ones.
@@ -57,8 +57,8 @@ pub(super) struct SilentHostList<'a> {
 }
 
 impl<'a> SilentHostList<'a> {
-    /// `missed_aboard`: the hosts that their own ship cannot reach. The voters mark these as cut
-    /// off too, but the link is not the cause.
+    /// `missed_aboard`: the hosts that their own ship cannot reach. The voters mark these as
+    /// partitioned too, but the link is not the cause.
     pub(super) fn new(
         state: &'a ClusterState,
         control: &'a ControlPlane,
@@ -234,7 +234,8 @@ impl<'a> SilentHostList<'a> {
         symptoms
     }
 
-    /// The sites that are cut off or wholly down, each with the hosts that belong to that problem.
+    /// The sites that are partitioned or wholly down, each with the hosts that belong to that
+    /// problem.
     fn lost_sites(&self) -> BTreeMap<&'a str, Vec<&SilentHost<'a>>> {
         let mut sites: BTreeMap<&str, Vec<&SilentHost<'_>>> = BTreeMap::new();
         for host in &self.hosts {
@@ -428,7 +429,7 @@ fn many_hosts(hosts: &[&SilentHost<'_>]) -> Symptom {
         .with_severity(severity.expect("an outage has a host"))
 }
 
-/// The hosts with some property that are down or cut off. Only a complete state knows them.
+/// The hosts with some property that are down or partitioned. Only a complete state knows them.
 pub(super) fn down_hosts(
     state: &ClusterState,
     counts: impl Fn(&MemberInfo) -> bool,

@@ -93,7 +93,7 @@ fn lost_majority(state: &ClusterState, region: &RegionName, failed: &[NodeId]) -
     format!("{title} {effect}, because it has lost the majority of its voters; {start}{recovery}")
 }
 
-/// The site in which a majority of the voters is cut off.
+/// The site in which a majority of the voters is partitioned.
 fn cut_off_majority<'a>(state: &'a ClusterState, region: &RegionInfo) -> Option<&'a str> {
     let sites: Vec<&str> = region
         .reported

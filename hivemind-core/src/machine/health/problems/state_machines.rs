@@ -1,4 +1,4 @@
-//! The problems of a node whose program does not match the state machines of the cluster.
+//! The problems of a node whose application does not match the state machines of the cluster.
 
 use hivemind_types::internal::Symptom;
 
@@ -75,8 +75,8 @@ fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -
     })
 }
 
-/// Until a state machine is a region, it needs its program on each voter of the cluster. Its leader
-/// reports a voter without it.
+/// Until a state machine is a region, it needs its application on each voter of the cluster. Its
+/// leader reports a voter without it.
 fn voter_without_copy(
     own: NodeId,
     name: &RegionName,
