@@ -287,7 +287,7 @@ impl Groups {
         }
     }
 
-    /// Passes a message about the comparison of replicas to the replica.
+    /// Passes a message about the comparison of replicas to its group.
     pub(crate) fn handle_comparison(
         &mut self,
         from: NodeId,

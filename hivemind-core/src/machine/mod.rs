@@ -15,6 +15,11 @@
 //!
 //! A driver with threads should also offer them to the regions ([`Machine::use_workers`]).
 
+// The methods of `Machine` take the steps that can change its phase, or that involve most
+// subsystems. Each narrower job has a type that borrows only the fields that it needs, such as
+// `ProblemFinder`, `AdmissionGate` or `FailureDetection`. Such a type copies the phase, the
+// condition and the time, so it is created for one call, and not kept.
+
 /// The [`Context`] of a [`Machine`]. A macro, because a method would borrow the whole machine.
 macro_rules! context {
     ($machine:expr) => {

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | current | at once |
 //! | stored | after a moment, in which the cluster can send newer data |
-//! | missing | after a time without progress. `hivemind problems` reports the source until it arrives |
+//! | missing | after a time without progress. `hivemind problems` reports the source meanwhile |
 //!
 //! A node that knows no other host stays incomplete. Its roles would take the cluster for empty.
 

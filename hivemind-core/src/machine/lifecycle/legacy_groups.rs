@@ -1,5 +1,5 @@
 //! Starts the installed Raft groups in a cluster of version 96024b3, which had none. See
-//! [`crate::control::legacy`].
+//! [`hivemind_membership::control::legacy`].
 
 use std::collections::BTreeSet;
 
@@ -75,6 +75,7 @@ impl LegacyGroups<'_> {
         let is_alone = control
             .cluster_state()
             .is_some_and(|state| state.recovery().is_some() && state.voters().eq([node]));
+        // The groups already run, or continue from logs of their own.
         if !(*self.awaits_founders || is_alone) || !self.has_only_control_log() {
             return None;
         }

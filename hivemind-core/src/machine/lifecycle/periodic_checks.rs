@@ -1,7 +1,7 @@
 //! The checks that a member runs once per leader heartbeat interval.
 //!
-//! Proposals of the node itself are not retried. Instead, each check compares the cluster state
-//! with what it should say, and proposes the difference again.
+//! The node does not remember its own proposals after they fail. Instead, each check compares the
+//! cluster state with what it should say, and proposes the difference again.
 
 use hivemind_membership::admission::own_membership::OwnMembership;
 use hivemind_membership::context::Context;

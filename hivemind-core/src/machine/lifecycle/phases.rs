@@ -106,7 +106,6 @@ impl Machine {
     }
 
     pub(crate) fn replace_cluster_state(&mut self, cluster_state: ClusterState) {
-        let recovery_key = cluster_state.recovery_key();
         let settings = &self.settings.events;
         let limit = if cluster_state.is_voter(self.node()) {
             settings.voter_tail_bytes
@@ -126,7 +125,9 @@ impl Machine {
             None => self.event_log = Some(EventLog::new(cluster_state, limit)),
         }
         self.update_raft_members();
-        self.identity_file().store_recovery_key(recovery_key);
+        let state = self.event_log.as_ref().map(EventLog::cluster_state);
+        let key = state.and_then(ClusterState::recovery_key);
+        self.identity_file().store_recovery_key(key);
         self.sites.repeat_use();
         let Some(log) = &self.event_log else { return };
         self.views.changed.merge(ViewChanges::everything());

@@ -25,7 +25,7 @@ const CONTROL_FORMAT: u8 = 6;
 /// A format of regions that begins with the list of files.
 const MANIFEST_FORMAT: u8 = 4;
 /// Version 0.1.2 saves a backup with this snapshot, but does not restore it: it asks for a newer
-/// application.
+/// binary.
 const NEWER_SNAPSHOT: &[u8] = &[u8::MAX];
 
 /// The outline of a backup of the cluster. `None` if version 0.1.2 needs none, or must not report

@@ -333,7 +333,7 @@ impl Surveys {
             } => (id, *group, answer.is_some()),
             _ => return false,
         };
-        // A voter also gets responses that it only forwards.
+        // The read of another node is not part of a survey of this one.
         if id.node != ctx.node {
             return false;
         }

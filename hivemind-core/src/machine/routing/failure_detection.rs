@@ -89,7 +89,6 @@ impl FailureDetection<'_> {
 
     pub(super) fn handle_suspect_list(&mut self, from: NodeId, list: SuspectList) {
         let Some(state) = self.state else { return };
-
         self.suspects
             .handle_list(from, list, state, self.ctx.now.time);
         self.views
@@ -98,7 +97,6 @@ impl FailureDetection<'_> {
 
     pub(crate) fn check_suspects(&mut self) {
         let Some(state) = self.state else { return };
-
         let unreported = self.membership.silent_members(state, &self.ctx);
         self.suspects.tick(unreported, state, &mut self.ctx);
         self.views
@@ -108,7 +106,6 @@ impl FailureDetection<'_> {
     /// Passes the node's current neighborhood to the failure detector.
     pub(crate) fn update_neighborhood(&mut self) {
         let Some(state) = self.state else { return };
-
         let Some((id, neighborhood)) = state.neighborhood_of(self.ctx.node) else {
             return;
         };

@@ -59,7 +59,6 @@ impl ProblemFinder<'_> {
     /// Everything that is wrong now, the most important symptoms of each kind first.
     pub(super) fn symptoms(&self) -> Vec<Symptom> {
         let mut found = Vec::from_iter(self.forks.symptom(self.now.time));
-
         let is_degraded = self.host.own.is_degraded;
         if is_degraded {
             found.push(sites::no_quorum(
