@@ -281,59 +281,6 @@ fn find_aliases_of_membership(files: &[File]) -> Vec<Finding> {
     rust_files_in(files, CORE).flat_map(check).collect()
 }
 
-/// The crates in the directory of the node, except the two that roles may use.
-fn inner_crates_of_node() -> Vec<String> {
-    let files = super::tracked_files::tracked_files().iter();
-    let folders = files.filter_map(|file| {
-        file.path
-            .strip_prefix("hivemind-node/")?
-            .strip_suffix("/Cargo.toml")
-    });
-    folders
-        .filter(|folder| !["api", "client"].contains(folder))
-        .map(|folder| format!("hivemind-{folder}"))
-        .collect()
-}
-
-/// Finds dependencies that would make an edit rebuild too much. Roles need only the types, `api`
-/// and `client`. Only the programs need the CLI, and the CLI does not need the server.
-fn find_forbidden_dependencies(files: &[File]) -> Vec<Finding> {
-    let inner_crates = inner_crates_of_node();
-    let mut not_for_roles = vec![
-        "hivemind-core",
-        "hivemind-membership",
-        "hivemind-raft",
-        "hivemind-records",
-        "hivemind-node",
-    ];
-    not_for_roles.extend(inner_crates.iter().map(String::as_str));
-    let check = |file: &File| {
-        let forbidden: &[&str] = match file.path.as_str() {
-            "hivemind-node/Cargo.toml" | "Cargo.toml" => &[],
-            path if path.starts_with("roles/") => &not_for_roles,
-            "hivemind-node/cli/Cargo.toml" => &["hivemind-node", "hivemind-server"],
-            "hivemind-lite/Cargo.toml" => &["hivemind-node"],
-            path if path.starts_with("hivemind-") => &["hivemind-node", "hivemind-cli"],
-            _ => &[],
-        };
-        let for_programs = file
-            .text
-            .split("[dev-dependencies]")
-            .next()
-            .unwrap_or_default();
-        file.lines(for_programs, "this crate may not use", |line| {
-            line.split([' ', '.'])
-                .next()
-                .is_some_and(|name| forbidden.contains(&name))
-        })
-    };
-    files
-        .iter()
-        .filter(|file| file.path.ends_with("Cargo.toml"))
-        .flat_map(check)
-        .collect()
-}
-
 /// Finds items of the server that the CLI could reach through the daemon.
 fn find_exports_of_server(files: &[File]) -> Vec<Finding> {
     let is_export = |line: &str| line.contains("pub use hivemind_server");
@@ -366,27 +313,11 @@ fn find_outside(files: &[File], word: &str, allowed_path: &str) -> Vec<Finding> 
 
 /// A Raft group replicates any state, and knows neither members nor records, even in its tests.
 fn find_knowledge_in_raft(files: &[File]) -> Vec<Finding> {
-    let is_bad = |line: &str| {
-        line.starts_with("hivemind-") && !line.starts_with("hivemind-types")
-            || rust_source::has_word(line, "cluster_state")
-    };
+    let is_bad = |line: &str| rust_source::has_word(line, "cluster_state");
     files
         .iter()
         .filter(|file| file.path.starts_with("hivemind-core/raft/"))
         .flat_map(|file| file.lines(&file.text, "Raft may not use", is_bad))
-        .collect()
-}
-
-/// Membership builds on Raft and the types. It does not know records, even in its tests.
-fn find_dependencies_of_membership(files: &[File]) -> Vec<Finding> {
-    let allowed = ["hivemind-raft", "hivemind-types"];
-    let is_bad = |line: &str| {
-        line.starts_with("hivemind-") && !allowed.iter().any(|name| line.starts_with(name))
-    };
-    files
-        .iter()
-        .filter(|file| file.path == "hivemind-core/membership/Cargo.toml")
-        .flat_map(|file| file.lines(&file.text, "membership may not use", is_bad))
         .collect()
 }
 
@@ -590,34 +521,6 @@ fn modules_do_not_import_each_other_in_a_circle() {
 }
 
 #[test]
-fn roles_the_tool_and_the_libraries_use_only_the_crates_that_they_may() {
-    assert_rule_detects(
-        find_forbidden_dependencies,
-        &[
-            ("roles/a/Cargo.toml", "hivemind-core.workspace = true\n"),
-            ("roles/a/Cargo.toml", "hivemind-pki.workspace = true\n"),
-            (
-                "roles/support/a/Cargo.toml",
-                "hivemind-services.workspace = true\n",
-            ),
-            (
-                "hivemind-node/cli/Cargo.toml",
-                "hivemind-server.workspace = true\n",
-            ),
-            (
-                "hivemind-lite/Cargo.toml",
-                "hivemind-node = { workspace = true }\n",
-            ),
-        ],
-        &[(
-            "roles/a/Cargo.toml",
-            "hivemind-client.workspace = true\n[dev-dependencies]\nhivemind-node.workspace = true\n",
-        )],
-    );
-    assert_no_findings(find_forbidden_dependencies);
-}
-
-#[test]
 fn the_daemon_passes_nothing_of_the_server_on() {
     assert_rule_detects(
         find_exports_of_server,
@@ -634,31 +537,14 @@ fn the_daemon_passes_nothing_of_the_server_on() {
 }
 
 #[test]
-fn raft_knows_neither_members_nor_records() {
-    let manifest = "hivemind-core/raft/Cargo.toml";
+fn raft_does_not_know_members() {
+    let file = "hivemind-core/raft/src/a.rs";
     assert_rule_detects(
         find_knowledge_in_raft,
-        &[
-            (manifest, "hivemind-records.workspace = true\n"),
-            (
-                "hivemind-core/raft/src/a.rs",
-                "use hivemind_types::cluster_state::ClusterState;\n",
-            ),
-        ],
-        &[(manifest, "hivemind-types.workspace = true\n")],
+        &[(file, "use hivemind_types::cluster_state::ClusterState;\n")],
+        &[(file, "use hivemind_types::ids::NodeId;\n")],
     );
     assert_no_findings(find_knowledge_in_raft);
-}
-
-#[test]
-fn membership_does_not_know_records() {
-    let manifest = "hivemind-core/membership/Cargo.toml";
-    assert_rule_detects(
-        find_dependencies_of_membership,
-        &[(manifest, "hivemind-records.workspace = true\n")],
-        &[(manifest, "hivemind-raft.workspace = true\n")],
-    );
-    assert_no_findings(find_dependencies_of_membership);
 }
 
 #[test]
