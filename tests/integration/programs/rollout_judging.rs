@@ -275,7 +275,10 @@ fn a_host_catches_up_instance_by_instance() {
     two.stop();
     let ids = [1, 2].map(|release| {
         let touched = cluster.voter.path("touched");
-        let script = format!("echo $HIVEMIND_INSTANCE{release} >> {}", touched.display());
+        let script = format!(
+            "echo ${{HIVEMIND_INSTANCE}}{release} >> {}",
+            touched.display()
+        );
         cluster.detach(&format!("{ROLLOUT} --per-instance"), &script)
     });
     cluster.wait_for(&ids[1], "done waiting");
@@ -349,7 +352,7 @@ fn a_reboot_that_may_repair_another_host_first_is_not_refused() {
         (host, daemon)
     });
     set_release(&cluster, "web2", "bad");
-    wait_for_statuses(&cluster, "passing failing");
+    wait_for_statuses(&cluster, "failing passing");
     let only_healthy = cluster.run("--reboot --on web1", "true");
     assert_fails(&only_healthy, 1, "web1 has the last healthy instance");
     let both = cluster.run("--reboot --on web1 --on web2", "true");

@@ -48,7 +48,7 @@ impl Boot for FakeMachine {
 enum Fault {
     None,
     Fails(Action),
-    FailsWhenDrained(Action),
+    FailsAfterDrain(Action),
     FailsAfterCommand(Action),
     MissingAfterBoot(&'static str),
     RegisteredOnlyDuringDrain,
@@ -67,12 +67,13 @@ fn reply(
     fault: Fault,
     action: Action,
     is_drained: bool,
+    was_drained: bool,
     machine: &FakeMachine,
 ) -> Result<ServiceState, String> {
     let has_run = machine.load().unwrap().is_some();
     let fails = |check| {
         fault == Fault::Fails(check)
-            || (is_drained && fault == Fault::FailsWhenDrained(check))
+            || (was_drained && fault == Fault::FailsAfterDrain(check))
             || (has_run && fault == Fault::FailsAfterCommand(check))
     };
     if fails(action) {
@@ -117,6 +118,7 @@ async fn take_turn(fault: Fault, rollout: &Rollout) -> Outcome {
     let (to_daemon, mut requests) = mpsc::channel(8);
     let (replies, from_daemon) = mpsc::channel(8);
     let mut is_drained = false;
+    let mut was_drained = false;
     let daemon = async {
         while let Some(FromExecutor::Turn { request, .. }) = requests.recv().await {
             match request.action {
@@ -124,7 +126,8 @@ async fn take_turn(fault: Fault, rollout: &Rollout) -> Outcome {
                 Action::Resume | Action::Undrain => is_drained = false,
                 _ => {}
             }
-            let state = reply(fault, request.action, is_drained, &machine);
+            was_drained |= is_drained;
+            let state = reply(fault, request.action, is_drained, was_drained, &machine);
             replies.send(request.reply(state)).await.unwrap();
         }
     };
@@ -164,7 +167,7 @@ async fn a_host_that_is_needed_at_any_step_stays_up_and_in_rotation() {
     for check in [Action::CheckVotes, Action::CheckServices] {
         for fault in [
             Fault::Fails(check),
-            Fault::FailsWhenDrained(check),
+            Fault::FailsAfterDrain(check),
             Fault::FailsAfterCommand(check),
         ] {
             let untouched = Outcome {

@@ -63,6 +63,8 @@ impl<'t, 'a> TakeOut<'t, 'a> {
             if Instant::now() >= self.gives_up_at {
                 return Err("the other instances keep failing".to_owned().into());
             }
+            // Each drain reloads the proxies, so it must not follow a flapping instance at once.
+            sleep(SURVEY_INTERVAL).await;
         }
     }
 
