@@ -7,8 +7,10 @@
 //! - Nothing is escaped.
 //! - Values that are not texts or numbers are written as in JSON: `true`, `null`, `["a"]`.
 //! - The filter `bool` reads the words `true` and `false`, and `fromjson` reads JSON.
+//! - The filter `env_quote` quotes a value for an environment file of systemd or a shell.
 //! - Equal data gives equal text.
 
+mod env_quote;
 mod limited_output;
 mod text_filters;
 
@@ -167,6 +169,7 @@ impl Template {
         environment.add_filter("int", text_filters::int);
         environment.add_filter("float", text_filters::float);
         environment.add_filter("fromjson", text_filters::from_json);
+        environment.add_filter("env_quote", env_quote::env_quote);
         environment.set_fuel(Some(FUEL));
         environment
             .add_template_owned(name.to_owned(), text.clone())
