@@ -1,4 +1,7 @@
-"""The processor time of some tasks at a usual size, and at ten times that. The import needs `tests/harness/run --install consul-clients`."""
+"""The processor time of some tasks at a usual size, and at ten times that. The import needs `tests/harness/run --install consul-clients`.
+
+It fails if ten times the size takes more than 20 times the processor time.
+"""
 
 import functools
 import json

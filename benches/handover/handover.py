@@ -1,6 +1,8 @@
 """Stops a leader in order, and measures the time from the end of its work to the start of its successor in another process.
 
 The row `http` is the Rust client. It needs `cargo build --release --example story_driver`.
+
+It fails if a handover takes more than 1 s, or if the successor begins too early.
 """
 
 import functools

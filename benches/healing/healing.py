@@ -1,6 +1,13 @@
 """Measures what damage, an absence, comparing and background work cost. The exit status is 1 if a figure is beyond its limit.
 
 It takes about 25 minutes, 7 GB in the folder for temporary files, and 3 GB of memory. The row `churn` runs only if you name it.
+
+In `large`, a voter may receive 64 MB after a flipped bit, and 400 MB to catch up.
+In `history`, a put may take 1.3 times the CPU time of a young table's.
+In `background` and `verify`, a write may wait 0.3 s, and there may be no election.
+In `rate`, comparing may cost a twentieth of the puts.
+A voter may have 150 MB of memory in `memory`, `long-keys` and `churn`, and 300 MB in `bulk`.
+In `churn`, its memory may grow by a twentieth in the last quarter.
 """
 
 import argparse

@@ -1,4 +1,7 @@
-"""The rate of one route with and without `keepalive`, through a real daemon and Debian's nginx. It needs wrk."""
+"""The rate of one route with and without `keepalive`, through a real daemon and Debian's nginx. It needs wrk.
+
+It fails unless `keepalive` gives at least three times the rate.
+"""
 
 import statistics
 import sys

@@ -1,4 +1,10 @@
-"""Measures sites and ships. The exit status is 1 if a figure is beyond its limit. It needs nft, nginx and /dev/net/tun."""
+"""Measures sites and ships. The exit status is 1 if a figure is beyond its limit. It needs nft, nginx and /dev/net/tun.
+
+In `near` and `cut-off`, a crash must show within 5 s, and no response may be wrong.
+An idle host of a ship may use 5 MB a day. A whole ship may use 5 MB in `busy`, 10 MB in `limited`, and 40 MB in `dead` and `refused`.
+A refused ship may also use 250 kB at first. A drain ashore, and the events after a dead link, must arrive within 10 s.
+In `flapping` and `syslog`, everything must arrive within 20 contacts. In `flapping`, the link may carry 1.5 times its size.
+"""
 
 import argparse
 import random
