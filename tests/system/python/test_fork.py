@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from harness import Cluster, until
+from harness import Cluster, run, until
 from scene import Scene
 
 COMMON = """
@@ -12,7 +12,7 @@ import asyncio, atexit, multiprocessing, os, signal, sys
 from pathlib import Path
 from hivemind_client import AsyncClient, Client
 
-url, name = sys.argv[1:]
+url, name = sys.argv[1:3]
 
 def connections():
     tcp = {f"socket:[{line.split()[9]}]" for line in Path("/proc/net/tcp").read_text().splitlines()}
@@ -81,3 +81,25 @@ def test_the_clean_up_of_a_child_releases_nothing_of_its_parent(cluster: Cluster
     finally:
         program.kill()
         print(program.log.read_text())
+
+
+PRE_FORKING = """
+with Client(url) as client:
+    registration = client.register(name, "one", "192.0.2.1:80")
+    child = os.fork()
+    if child == 0:
+        if sys.argv[3] == "registers":
+            client.register(name, "one", "192.0.2.1:80")
+        os.kill(os.getpid(), signal.SIGSTOP)
+    os.waitpid(child, os.WUNTRACED)
+    try:
+        registration.end()
+    finally:
+        os.kill(child, signal.SIGKILL)
+"""
+
+
+@pytest.mark.parametrize("child", ["registers", "inherits"])
+def test_a_child_keeps_an_instance_only_if_it_has_registered_it(endpoints: list[str], scene: Scene, child: str) -> None:
+    run(sys.executable, "-c", COMMON + PRE_FORKING, endpoints[0], scene.name, child)
+    assert scene.is_registered() == (child == "registers")

@@ -16,7 +16,7 @@ from ._errors import (
     Unavailable,
     Unreachable,
 )
-from ._records import Record
+from ._records import Listing, Record
 from ._services import Instance
 
 __all__ = [
@@ -30,6 +30,7 @@ __all__ = [
     "Denied",
     "Error",
     "Instance",
+    "Listing",
     "Lock",
     "LockHeld",
     "LockLost",

@@ -3,12 +3,12 @@
 import contextlib
 import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from typing import NoReturn, Self
+from typing import NoReturn, Self, overload
 
 from ._asyncio_runtime import AsyncioRuntime
 from ._base_client import BaseClient
 from ._lock import BaseLock
-from ._records import Record
+from ._records import Listing, Record
 from ._registration import BaseRegistration
 from ._services import Instance
 from ._transaction import BaseTransaction
@@ -26,7 +26,7 @@ class AsyncRegistration(BaseRegistration):
     """Like `Registration`. A task renews it. Leaving an `async with` block ends it."""
 
     async def end(self) -> None:
-        """Removes the instance. In a forked child, it does nothing."""
+        """Removes the instance, unless another process has registered it too. In a forked child, it does nothing."""
         await self._entry.end()
 
     async def __aenter__(self) -> Self:
@@ -62,9 +62,9 @@ class AsyncClient(BaseClient):
     async def __aexit__(self, *_: object) -> None:
         await self.close()
 
-    async def get(self, key: str) -> Record | None:
+    async def get(self, key: str, *, allow_stale: bool = False) -> Record | None:
         """The newest record of a key, or `None` if it does not exist."""
-        return await self._calls.get(key)
+        return await self._calls.get(key, allow_stale)
 
     async def put(self, key: str, value: str | bytes, *, ttl: float | None = None) -> int:
         """Sets a key, and returns its revision. After `ttl`, the key is deleted."""
@@ -74,13 +74,19 @@ class AsyncClient(BaseClient):
         """Deletes a key. Returns whether it existed."""
         return await self._calls.delete(key)
 
-    async def list(self, prefix: str = "") -> Sequence[Record]:
-        """The keys with a prefix that this client may read, sorted."""
-        return await self._calls.list_keys(prefix)
+    @overload
+    async def list(self, prefix: str = "") -> Sequence[Record]: ...
 
-    def watch(self, prefix: str = "") -> AsyncIterator[Record]:
+    @overload
+    async def list(self, prefix: str = "", *, allow_stale: bool) -> Listing: ...
+
+    async def list(self, prefix: str = "", *, allow_stale: bool = False) -> Sequence[Record]:
+        """The keys with a prefix that this client may read, sorted."""
+        return await self._calls.list_keys(prefix, allow_stale)
+
+    def watch(self, prefix: str = "", *, allow_stale: bool = False, mark_listed: bool = False) -> AsyncIterator[Record]:
         """For `async for`: the keys with a prefix, and then each change. It misses none, also if a timeout cancels `anext`."""
-        return self._calls.watch(prefix)
+        return self._calls.watch(prefix, allow_stale, mark_listed)
 
     def transaction(self) -> AsyncTransaction:
         """Begins a transaction: `await client.transaction().check("a", 17).put("a", "2").commit()`."""

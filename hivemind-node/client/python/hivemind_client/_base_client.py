@@ -13,12 +13,19 @@ from ._connection import Connection
 from ._runtime import Runtime
 
 
+class _Default(str):
+    """Tells the default endpoint from the same text in an argument, which takes precedence over the environment."""
+
+
+_LOCAL_DAEMON = _Default("http://127.0.0.1:6553")
+
+
 class BaseClient:
     _runtime: ClassVar[Runtime]
 
     def __init__(
         self,
-        endpoints: str | Sequence[str] = "http://127.0.0.1:6553",
+        endpoints: str | Sequence[str] = _LOCAL_DAEMON,
         *,
         credential: str | None = None,
         credential_file: str | os.PathLike[str] | None = None,
@@ -27,6 +34,11 @@ class BaseClient:
         table: str = "kv",
         timeout: float = 15,
     ) -> None:
+        # The other variables belong to that address, so its credential is sent to no other one.
+        if endpoints is _LOCAL_DAEMON and (address := os.environ.get("HIVEMIND_ADDR")):
+            endpoints = address
+            ca_file = ca_file or os.environ.get("HIVEMIND_CA_FILE") or None
+            credential_file = credential_file or os.environ.get("HIVEMIND_CREDENTIAL_FILE") or None
         if credential is None and credential_file is not None:
             credential = _read_text(credential_file)
         secret = None if credential is None else _secret_in(credential)

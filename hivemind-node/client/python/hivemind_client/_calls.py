@@ -11,7 +11,7 @@ import httpx
 from ._connection import Connection, Request, duration, segment
 from ._errors import Error, NotFound
 from ._lock import Contender, Lease
-from ._records import Record, bytes_of, record_of
+from ._records import Listing, Record, bytes_of
 from ._registration import OwnEntry
 from ._services import Instance, find_instances
 from ._watch import Keys, Watch
@@ -25,12 +25,8 @@ class Calls:
     region: str | None
     table: str
 
-    async def get(self, key: str) -> Record | None:
-        # Unlike the route of one key, this tells a missing key from a missing table.
-        request = Request("GET", "/api/v1/kv", {"region": self.region, "table": self.table, "filter": key, "limit": 1})
-        async with self.connection.use():
-            found = (await self.connection.send(request)).json()["records"]
-        return record_of(found[0]) if found and found[0]["subject"] == key else None
+    async def get(self, key: str, allow_stale: bool) -> Record | None:
+        return await self.connection.call(self._keys(key, allow_stale).get)
 
     async def put(self, key: str, value: str | bytes, ttl: float | None) -> int:
         lifetime = None if ttl is None else duration(ttl)
@@ -48,13 +44,12 @@ class Calls:
             return False
         return True
 
-    async def list_keys(self, prefix: str) -> list[Record]:
-        async with self.connection.use():
-            records, _ = await Keys(self.connection, self.region, self.table, prefix).read()
+    async def list_keys(self, prefix: str, allow_stale: bool) -> Listing:
+        records, _ = await self.connection.call(self._keys(prefix, allow_stale).read)
         return records
 
-    def watch(self, prefix: str) -> Watch:
-        return Watch(Keys(self.connection, self.region, self.table, prefix))
+    def watch(self, prefix: str, allow_stale: bool, mark_listed: bool) -> Watch:
+        return Watch(self._keys(prefix, allow_stale), mark_listed)
 
     def lease(self, name: str, ttl: float, holder: str | None) -> Lease:
         return Lease(self.connection, Contender(self.region, name, holder or socket.gethostname(), ttl))
@@ -66,8 +61,7 @@ class Calls:
         return entry
 
     async def instances(self, service: str) -> list[Instance]:
-        async with self.connection.use():
-            return await find_instances(self.connection, service)
+        return await self.connection.call(lambda: find_instances(self.connection, service))
 
     async def append(self, stream: str, subject: str, value: str | bytes) -> int:
         path = f"/api/v1/streams/{segment(stream)}/records/{segment(subject)}"
@@ -79,13 +73,15 @@ class Calls:
         if key is not None and not (re.fullmatch("[ -~]{1,255}", key) and key == key.strip()):
             raise Error("an idempotency key has 1 to 255 printable characters of ASCII, and no space at an end", "bad-request")
         request = Request("POST", f"/api/v1/host/queue/{segment(stream)}/{segment(subject)}", {"region": self.region}, bytes_of(value))
-        async with self.connection.use():
-            # Each host has its own queue, so another one would not recognize a repetition.
-            await self.connection.first_only().change(request.with_key(key))
+        # Each host has its own queue, so another one would not recognize a repetition.
+        first = self.connection.first_only()
+        await first.call(lambda: first.change(request.with_key(key)))
 
     async def consume(self, stream: str, consumer: str, work: Callable[[Record], object]) -> NoReturn:
         await Worker(self.connection, self.region, stream, consumer).run(work)
 
     async def _change(self, request: Request) -> httpx.Response:
-        async with self.connection.use():
-            return await self.connection.change(request)
+        return await self.connection.call(lambda: self.connection.change(request))
+
+    def _keys(self, prefix: str, allow_stale: bool) -> Keys:
+        return Keys(self.connection, self.region, self.table, prefix, allow_stale)

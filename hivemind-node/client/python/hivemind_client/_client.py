@@ -5,12 +5,12 @@ import inspect
 import math
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from typing import NoReturn, Self
+from typing import NoReturn, Self, overload
 
 from ._base_client import BaseClient
 from ._blocking_runtime import BlockingRuntime, run
 from ._lock import BaseLock
-from ._records import Record
+from ._records import Listing, Record
 from ._registration import BaseRegistration
 from ._services import Instance
 from ._transaction import BaseTransaction
@@ -34,7 +34,7 @@ class Registration(BaseRegistration):
     """A registered instance. A thread renews it, and registers it again after an outage. Leaving a `with` block ends it."""
 
     def end(self) -> None:
-        """Removes the instance. In a forked child, it does nothing."""
+        """Removes the instance, unless another process has registered it too. In a forked child, it does nothing."""
         run(self._entry.end())
 
     def __enter__(self) -> Self:
@@ -60,6 +60,9 @@ class Client(BaseClient):
 
     `endpoints` are URLs of nodes, or the path of the daemon's socket. If one does not answer within `timeout`, the client uses the next.
     It retries a write whose response is lost; the write takes effect at most once. `ca_file` has what `hivemind ca` prints.
+
+    Without `endpoints`, it uses `HIVEMIND_ADDR` if that is set, together with `HIVEMIND_CA_FILE` and `HIVEMIND_CREDENTIAL_FILE`.
+    After its first response, each call waits for a daemon that restarts: for 10 s, or for `timeout` if that is shorter.
     """
 
     _runtime = BlockingRuntime()
@@ -80,9 +83,12 @@ class Client(BaseClient):
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def get(self, key: str) -> Record | None:
-        """The newest record of a key, or `None` if it does not exist."""
-        return run(self._calls.get(key))
+    def get(self, key: str, *, allow_stale: bool = False) -> Record | None:
+        """The newest record of a key, or `None` if it does not exist.
+
+        It needs a quorum. If there is none, `allow_stale` lets it read the node's cache, set `stale` in the record, and log a warning.
+        """
+        return run(self._calls.get(key, allow_stale))
 
     def put(self, key: str, value: str | bytes, *, ttl: float | None = None) -> int:
         """Sets a key, and returns its revision. After `ttl`, the key is deleted."""
@@ -92,16 +98,25 @@ class Client(BaseClient):
         """Deletes a key. Returns whether it existed."""
         return run(self._calls.delete(key))
 
-    def list(self, prefix: str = "") -> Sequence[Record]:
-        """The keys with a prefix that this client may read, sorted."""
-        return run(self._calls.list_keys(prefix))
+    @overload
+    def list(self, prefix: str = "") -> Sequence[Record]: ...
 
-    def watch(self, prefix: str = "") -> Iterator[Record]:
+    @overload
+    def list(self, prefix: str = "", *, allow_stale: bool) -> Listing: ...
+
+    def list(self, prefix: str = "", *, allow_stale: bool = False) -> Sequence[Record]:
+        """The keys with a prefix that this client may read, sorted. `allow_stale` is as for `get`, and the result has `stale` too."""
+        return run(self._calls.list_keys(prefix, allow_stale))
+
+    def watch(self, prefix: str = "", *, allow_stale: bool = False, mark_listed: bool = False) -> Iterator[Record]:
         """The keys with a prefix, and then each change. It continues after a failure, and misses no change.
 
         If the table has dropped changes meanwhile, the differences follow instead, and the first has `follows_gap`.
+
+        With `allow_stale`, the first listing can be from the node's cache, as for `get`. The changes since then follow when there is a
+        quorum. With `mark_listed`, a record with `ends_listing` and an empty subject follows that listing, even if there are no keys.
         """
-        watch = self._calls.watch(prefix)
+        watch = self._calls.watch(prefix, allow_stale, mark_listed)
         while True:
             yield run(watch.next())
 
@@ -131,6 +146,8 @@ class Client(BaseClient):
         """Registers an instance of a service, with a URL or an address with a port. It disappears 15 s after this program has failed.
 
         An endpoint on `localhost` is registered only at the client's first node, which must run on this machine.
+
+        On Linux, the processes of a machine or container can register the same instance and endpoint. The last one to end removes it.
         """
         return Registration(run(self._calls.register(service, instance, endpoint)))
 

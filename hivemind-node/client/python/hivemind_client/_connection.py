@@ -17,7 +17,7 @@ from urllib.parse import quote, urlsplit
 
 import httpx
 
-from ._errors import Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, closed_error, error_of
+from ._errors import Denied, Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, closed_error, error_of
 from ._lifecycle import Lifecycle, Purpose, Use
 from ._runtime import Address, Flag, Pool, Runtime
 
@@ -27,11 +27,14 @@ T = TypeVar("T")
 RETRY_DELAY = 0.25
 #: A change of unknown outcome is sent again for this time.
 REPETITION = 15.0
+#: A call waits this long for a daemon that restarts. After a crash, systemd starts it again in 5 s.
+RESTART_WAIT = 10.0
 #: How long a node may wait for something new.
 WAIT = 5.0
 #: The client leaves a node after cancelled calls have waited this long for it, without a response in between.
 MAX_VAIN_WAIT = 0.5
 MAX_REQUEST_BYTES = 1 << 20
+SOCKET_DENIED = "permission denied; only root, the daemon's user and the group of the socket may use it; use a URL and a credential"
 
 
 def segment(text: str) -> str:
@@ -66,6 +69,10 @@ class Request:
         return replace(self, headers={"Idempotency-Key": key or uuid.uuid4().hex} | self.headers)
 
 
+class _SocketDenied(Unreachable):
+    """This user may not open the daemon's socket. Another endpoint may work, and a daemon that restarts sets the mode a moment later."""
+
+
 class _Node:
     def __init__(self, endpoint: str, credential: str | None, tls: ssl.SSLContext) -> None:
         self.name = endpoint
@@ -77,6 +84,8 @@ class _Node:
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
         self.address = Address(url, socket_path, tls)
+        #: Whether the address is known to be that of a node.
+        self.has_answered = False
         self.responded_at = -math.inf
         #: The total time of the calls that were cancelled since the last response.
         self.vain_wait = 0.0
@@ -106,14 +115,18 @@ class _Node:
         except httpx.InvalidURL as error:
             raise Error(f"a name or key is not valid: {error}", "bad-request") from error
         except (httpx.ConnectError, httpx.ConnectTimeout) as error:
+            if self.address.socket_path and _is_permission_error(error):
+                raise _SocketDenied(f"{self.name}: {SOCKET_DENIED}", "unavailable") from error
             raise Unreachable(f"{self.name}: {_reason(error)}", "unavailable") from error
         except httpx.RequestError as error:
             raise self._lost(request, _reason(error)) from error
         self.responded_at = time.monotonic()
         self.vain_wait = 0.0
         if response.is_success:
+            self.has_answered = True
             return response
         if problem := error_of(response):
+            self.has_answered = True
             raise problem
         if response.is_server_error:
             raise self._lost(request, f"status {response.status_code}")
@@ -128,6 +141,10 @@ class _Node:
 def _reason(error: httpx.RequestError) -> str:
     """With asyncio, some errors have no text."""
     return str(error) or type(error).__name__
+
+
+def _is_permission_error(error: BaseException | None) -> bool:
+    return error is not None and (isinstance(error, PermissionError) or _is_permission_error(error.__cause__ or error.__context__))
 
 
 @contextlib.contextmanager
@@ -169,7 +186,6 @@ class Connection:
         self._preferred = self._nodes[0]
         self._timeout = timeout
         self._by_process = {os.getpid(): Lifecycle(runtime)}
-        self._has_answered = False
         # Without a credential, a local client is a user of that node's host, and another node would not recognize its repetition.
         self._is_one_sender = bool(credential) or not any(node.is_local for node in self._nodes)
 
@@ -235,10 +251,35 @@ class Connection:
             try:
                 return await call()
             except Error as error:
-                if not (error.is_temporary and self._has_answered and time.monotonic() < until):
+                if not (error.is_temporary and self._has_answered() and time.monotonic() < until):
                     raise
                 if await self.runtime.wait(RETRY_DELAY, stop or self.lifecycle.stop_flag()):
                     raise closed_error() from error
+
+    async def call(self, attempt: Callable[[], Awaitable[T]]) -> T:
+        """Carries out a single call of the program."""
+        async with self.use():
+            return await self.outlast_restart(attempt)
+
+    async def outlast_restart(self, attempt: Callable[[], Awaitable[T]], wait: float = RESTART_WAIT, is_leader: bool = False) -> T:
+        """Repeats an attempt while no node listens, or the node is starting. Such an attempt has changed nothing.
+
+        The holder of a lock also waits for a quorum.
+        """
+        until = time.monotonic() + min(wait, self._timeout)
+        is_waiting = is_leader
+        while True:
+            try:
+                return await attempt()
+            except Unavailable as error:
+                # A node that has just returned may not have found its quorum yet.
+                is_waiting |= error.kind == "unavailable"
+                if not (is_waiting and self._has_answered() and time.monotonic() + RETRY_DELAY < until):
+                    raise
+            await self.runtime.wait(RETRY_DELAY)
+
+    def _has_answered(self) -> bool:
+        return any(node.has_answered for node in self._nodes)
 
     async def _send_to_any(self, request: Request, tried: list[_Node]) -> httpx.Response:
         node = self._preferred
@@ -250,6 +291,9 @@ class Connection:
             except Unavailable as error:
                 failures.append(error)
             node = self._after(node)
+        denial = next((failure for failure in failures if isinstance(failure, _SocketDenied)), None)
+        if denial and not self._has_answered():
+            raise Denied(str(denial), "forbidden") from denial.__cause__
         # A node that has answered knows more about the cause.
         raise min(failures, key=lambda failure: isinstance(failure, Unreachable))
 
@@ -265,7 +309,6 @@ class Connection:
             # The node is not at fault, and the last requests still go there.
             if request.wait and abort.is_set():
                 raise closed_error() from None
-            self._has_answered |= not isinstance(error, Unreachable)
             if error.is_temporary:
                 self._leave(node)
             raise
@@ -276,7 +319,6 @@ class Connection:
                 if node.vain_wait >= MAX_VAIN_WAIT:
                     self._leave(node)
             raise
-        self._has_answered = True
         # No change reaches a reader that waits at a node that is cut off.
         is_degraded = response.headers.get("hivemind-degraded") == "true" and request.query.get("region") is None
         if request.wait and (is_degraded or "hivemind-stale-since" in response.headers):

@@ -41,7 +41,7 @@ class OutcomeUnknown(Error):
 
 
 class Denied(Error):
-    """The credential is missing or revoked, or lacks a grant."""
+    """The credential is missing or revoked, or lacks a grant. Or this user may not open the daemon's socket."""
 
 
 class TooLarge(Error):
@@ -63,7 +63,7 @@ class LockHeld(Conflict):
 class LockLost(Error):
     """The lock was lost before its block ended, so a part of the work may have run without it.
 
-    A transaction with `check_lock` raises it too. That has written nothing, and `may_have_changed` is false.
+    A transaction with `check_lock` raises it too. Then `may_have_changed` is false, unless the response was lost.
     """
 
     may_have_changed = True

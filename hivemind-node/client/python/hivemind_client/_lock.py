@@ -102,8 +102,13 @@ class Lease:
         return not self.is_held()
 
     def raise_if_lost(self) -> None:
-        if not self._is_valid():
-            raise LockLost(f"lost the lock {self.contender.name}: {self._refusal or 'it could not be renewed in time'}", "changed")
+        if loss := self.loss():
+            raise loss
+
+    def loss(self) -> LockLost | None:
+        if self._is_valid():
+            return None
+        return LockLost(f"lost the lock {self.contender.name}: {self._refusal or 'it could not be renewed in time'}", "changed")
 
     async def release(self) -> None:
         try:
@@ -166,7 +171,7 @@ class Lease:
         # After a slow answer, it is unknown when the lifetime has begun.
         if _now() - self._asked_at >= self.contender.ttl / 3:
             await self._renew(self.contender.ttl / 3)
-        if self._remaining() <= 0:
+        if self.remaining() <= 0:
             raise Unavailable("the cluster answers too slowly for this lock; choose a longer ttl", "unavailable")
 
     async def _renew(self, timeout: float) -> None:
@@ -183,14 +188,15 @@ class Lease:
             if self.token:
                 request = self.contender.release(self.token)
                 # That outlasts an election, or the restart of the node.
-                until = time.monotonic() + min(WAIT, self._remaining())
+                until = time.monotonic() + min(WAIT, self.remaining())
                 await self._connection.patiently(lambda: self._connection.send_repeatable(request), until, stop=self._use.lifecycle.closed)
 
-    def _remaining(self) -> float:
+    def remaining(self) -> float:
+        """The time until the lock is lost, unless a renewal is confirmed."""
         return self._asked_at + self.contender.ttl * 3 / 4 - _now()
 
     def _is_valid(self) -> bool:
-        if self._remaining() <= 0:
+        if self.remaining() <= 0:
             self._ended.set()
         return not self._ended.is_set()
 
@@ -210,7 +216,7 @@ class Lease:
             if not self._is_valid():
                 return
             try:
-                await self._renew(max(self._remaining() / share, ttl / 10))
+                await self._renew(max(self.remaining() / share, ttl / 10))
             except Error as error:
                 if not error.is_temporary:
                     self._refusal = error

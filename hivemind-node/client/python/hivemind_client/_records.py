@@ -26,6 +26,10 @@ class Record:
     attempt: int = 1
     #: For a worker or a watcher: whether the limits of the stream have removed records before this one that it did not get.
     follows_gap: bool = False
+    #: Whether it is from the node's cache because there was no quorum. A newer value may exist.
+    stale: bool = False
+    #: For a watch with `mark_listed`: this is not a key, but says that all keys of the first listing have come.
+    ends_listing: bool = False
 
     @property
     def text(self) -> str:
@@ -37,7 +41,14 @@ class Record:
         return json.loads(self.value)
 
 
-def record_of(fields: dict[str, Any], *, follows_gap: bool = False) -> Record:
+class Listing(list[Record]):
+    """The keys with a prefix."""
+
+    #: Like `Record.stale`. An empty listing has it too.
+    stale = False
+
+
+def record_of(fields: dict[str, Any], *, follows_gap: bool = False, stale: bool = False) -> Record:
     return Record(
         subject=fields["subject"],
         value=base64.b64decode(fields["base64"]) if "base64" in fields else fields.get("text", "").encode(),
@@ -47,6 +58,7 @@ def record_of(fields: dict[str, Any], *, follows_gap: bool = False) -> Record:
         time_ms=fields["time_ms"],
         attempt=fields.get("attempt", 1),
         follows_gap=follows_gap,
+        stale=stale,
     )
 
 

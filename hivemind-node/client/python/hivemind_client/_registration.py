@@ -7,6 +7,7 @@ import math
 from ._connection import RETRY_DELAY, Connection, Request, duration, is_on_own_machine, segment
 from ._errors import Conflict, Error, NotFound
 from ._runtime import Flag
+from ._sharers import Share
 
 #: The lifetime of the entry in seconds.
 TTL = 15.0
@@ -23,6 +24,7 @@ class OwnEntry:
         self._lifecycle = connection.lifecycle
         body = {"name": instance, "endpoints": {"main": endpoint}}
         self._request = Request("PUT", f"/srv/{segment(service)}/{segment(instance)}", {"ttl": duration(TTL)}, body, timeout=TTL / 3)
+        self._share = Share(self._runtime, service, instance, endpoint)
         self._revision = ""
         self._ending = Flag()
         self._ended = Flag()
@@ -31,10 +33,11 @@ class OwnEntry:
     async def register(self) -> None:
         request = self._request.with_key()
         try:
-            self._revision = (await self._connection.change(request)).headers["ETag"]
+            await self._share.join(lambda: self._create(request))
             self._runtime.start(f"hivemind instance {request.path}", self._keep, self._ended)
             self._lifecycle.clean_ups.add(self._end_quietly)
         except Error:
+            self._share.abandon()
             raise
         except BaseException:
             # After an interruption, the program has nothing with which it could end the entry.
@@ -50,6 +53,9 @@ class OwnEntry:
             self._removal_error = None
             raise error
 
+    async def _create(self, request: Request) -> None:
+        self._revision = (await self._connection.outlast_restart(lambda: self._connection.change(request))).headers["ETag"]
+
     async def _end_quietly(self) -> None:
         self._ending.set()
         await self._runtime.wait(math.inf, self._ended)
@@ -58,7 +64,8 @@ class OwnEntry:
     async def _undo(self, request: Request) -> None:
         with contextlib.suppress(Error):
             self._revision = (await self._connection.send_repeatable(request)).headers["ETag"]
-            await self._remove()
+            await self._leave()
+        self._share.abandon()
 
     async def _keep(self) -> None:
         try:
@@ -70,7 +77,7 @@ class OwnEntry:
             # The end of `asyncio.run` also leads here.
             try:
                 if not self._lifecycle.is_inherited():
-                    await self._runtime.finish(self._remove)
+                    await self._runtime.finish(self._leave)
             finally:
                 self._ended.set()
 
@@ -83,11 +90,15 @@ class OwnEntry:
                 logging.getLogger("hivemind").warning("cannot renew %s: %s", self._request.path, error)
             self.renewal_error = error
 
+    async def _leave(self) -> None:
+        await self._share.leave(self._remove)
+
     async def _remove(self) -> None:
+        request = Request("DELETE", self._request.path, headers={"If-Match": self._revision})
         try:
             # It has expired, or a successor has replaced it.
             with contextlib.suppress(Conflict, NotFound):
-                await self._connection.change(Request("DELETE", self._request.path, headers={"If-Match": self._revision}))
+                await self._connection.outlast_restart(lambda: self._connection.change(request))
         except Error as error:
             logging.getLogger("hivemind").warning("cannot remove %s, which expires within %d s: %s", self._request.path, TTL, error)
             self._removal_error = error

@@ -4,10 +4,12 @@ import base64
 import builtins
 from typing import Self
 
+import httpx
+
 from ._calls import Calls
-from ._connection import Request
+from ._connection import RESTART_WAIT, RETRY_DELAY, Request
 from ._errors import Conflict, Error, LockLost
-from ._lock import BaseLock
+from ._lock import BaseLock, Lease
 from ._records import Record, bytes_of, record_of
 
 
@@ -17,13 +19,13 @@ class BaseTransaction:
     def __init__(self, calls: Calls) -> None:
         self._calls = calls
         self._steps: builtins.list[dict[str, object]] = []
+        self._leases: builtins.list[Lease] = []
 
     async def _commit(self) -> builtins.list[Record]:
         calls = self._calls
         request = Request("POST", "/api/v1/transactions", {"region": calls.region, "table": calls.table}, {"steps": self._steps.copy()})
         try:
-            async with calls.connection.use():
-                response = await calls.connection.change(request, needs_upgrade=True)
+            response = await self._send(request)
         except Conflict as error:
             locks = [step["key"] for step in self._steps if step["action"] == "check_lock"]
             if error.kind == "changed" or not locks:
@@ -34,6 +36,20 @@ class BaseTransaction:
             refusal.may_have_changed = False
             raise refusal from None
         return [record_of(fields) for fields in response.json()["records"]]
+
+    async def _send(self, request: Request) -> httpx.Response:
+        connection = self._calls.connection
+        # A leader's loop expects only `LockLost`. So after an outage, the transaction either succeeds or finds its lock lost.
+        wait = max([RESTART_WAIT, *(lease.remaining() + 2 * RETRY_DELAY for lease in self._leases)])
+        try:
+            async with connection.use():
+                return await connection.outlast_restart(lambda: connection.change(request, needs_upgrade=True), wait, bool(self._leases))
+        except Error as error:
+            for lease in self._leases:
+                if error.is_temporary and (loss := lease.loss()):
+                    loss.may_have_changed = error.may_have_changed
+                    raise loss from error
+            raise
 
     def get(self, key: str) -> Self:
         """Reads a key. Fails if it does not exist."""
@@ -48,10 +64,14 @@ class BaseTransaction:
         return self._add("check", key, revision=revision)
 
     def check_lock(self, lock: BaseLock) -> Self:
-        """Fails with `LockLost` unless this program still has the lock when the region applies the transaction."""
+        """Fails with `LockLost` unless this program still has the lock when the region applies the transaction.
+
+        The same error replaces that of an outage during which the lock is lost.
+        """
         contender = lock._lease.contender
         if contender.region != self._calls.region:
             raise Error(f"the lock {contender.name} is in another region; take it in the region of the transaction", "bad-request")
+        self._leases.append(lock._lease)
         return self._add("check_lock", contender.name, revision=lock.token)
 
     def put(self, key: str, value: str | bytes) -> Self:

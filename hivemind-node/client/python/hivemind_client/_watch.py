@@ -1,13 +1,16 @@
-"""Lists the keys with a prefix, and follows their changes."""
+"""Reads keys, and follows their changes."""
 
+import logging
 from collections import deque
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, replace
-from typing import Any
+from typing import Any, TypeVar
 
 from ._connection import WAIT, Connection, Request, segment
-from ._errors import Conflict
-from ._records import Record, record_of
+from ._errors import Conflict, Unavailable
+from ._records import Listing, Record, record_of
+
+T = TypeVar("T")
 
 PAGE = 1000
 
@@ -17,28 +20,62 @@ class Keys:
     connection: Connection
     region: str | None
     table: str
+    #: For `get`, the whole key.
     prefix: str
+    #: Whether the node's cache may respond if there is no quorum.
+    allow_stale: bool
 
-    async def read(self) -> tuple[list[Record], int]:
-        """All keys, and the revision of the first page. Later pages are newer only if the table has dropped that revision meanwhile."""
-        query: dict[str, str | int | None] = {"region": self.region, "table": self.table, "prefix": self.prefix, "limit": PAGE}
-        page = await self._page(query)
+    async def get(self) -> Record | None:
+        return await self._with_fallback(self._get)
+
+    async def read(self) -> tuple[Listing, int]:
+        """All keys, and the revision of the oldest page. The pages differ only in the cache, or if the table has dropped a revision."""
+        return await self._with_fallback(self._read)
+
+    async def _with_fallback(self, read: Callable[[bool], Awaitable[T]]) -> T:
+        """The argument of `read` says whether to use the cache."""
+        try:
+            return await read(False)
+        except Unavailable as error:
+            # The other kinds come from a working region, which has newer data than the cache.
+            if not self.allow_stale or error.kind not in ("no-quorum", "unavailable"):
+                raise
+        found = await read(True)
+        logging.getLogger("hivemind").warning("there is no quorum, so %r is from the node's cache, and may be stale", self.prefix)
+        return found
+
+    async def _get(self, stale: bool) -> Record | None:
+        # Unlike the route of one key, this tells a missing key from a missing table.
+        found = (await self._page({"filter": self.prefix, "limit": 1}, stale))["records"]
+        return record_of(found[0], stale=stale) if found and found[0]["subject"] == self.prefix else None
+
+    async def _read(self, stale: bool) -> tuple[Listing, int]:
+        query: dict[str, str | int | None] = {"prefix": self.prefix, "limit": PAGE}
+        page = await self._page(query, stale)
         revision = page["revision"]
-        wanted: int | None = revision
+        # Only a voter has former revisions.
+        wanted: int | None = None if stale else revision
         found = page["records"]
         while "next" in page:
             try:
-                page = await self._page(query | {"after": page["next"], "revision": wanted})
+                page = await self._page(query | {"after": page["next"], "revision": wanted}, stale)
             except Conflict:
                 if wanted is None:
                     raise
                 wanted = None
                 continue
             found += page["records"]
-        return [record_of(fields) for fields in found], revision
+            # A later page can be from a replica that is behind.
+            revision = min(revision, page["revision"])
+        listing = Listing(record_of(fields, stale=stale) for fields in found)
+        listing.stale = stale
+        return listing, revision
 
-    async def _page(self, query: dict[str, str | int | None]) -> Any:
-        return (await self.connection.send(Request("GET", "/api/v1/kv", query))).json()
+    async def _page(self, query: dict[str, str | int | None], stale: bool) -> Any:
+        query = query | {"region": self.region, "table": self.table, "consistency": "local" if stale else None}
+        # A node that knows that it is offline then does not wait for the voters.
+        headers = {"Hivemind-Fail-Fast": "true"} if self.allow_stale else {}
+        return (await self.connection.send(Request("GET", "/api/v1/kv", query, headers=headers))).json()
 
     async def wait_for_changes(self, position: int) -> Any:
         """A page of changes. It can also have other keys of the folder of the prefix."""
@@ -51,8 +88,10 @@ class Keys:
 class Watch(AsyncIterator[Record]):
     """Unlike a generator, it can continue after a cancellation, such as that of a timeout."""
 
-    def __init__(self, keys: Keys) -> None:
+    def __init__(self, keys: Keys, mark_listed: bool) -> None:
         self._keys = keys
+        #: Whether the mark for the end of the first listing is still to come.
+        self._owes_mark = mark_listed
         self._ready: deque[Record] = deque()
         #: Where the changes continue. `None`: the keys must be listed first.
         self._position: int | None = None
@@ -73,7 +112,7 @@ class Watch(AsyncIterator[Record]):
         self._follows_gap = False
         if record.deleted:
             self._known.pop(record.subject, None)
-        else:
+        elif not record.ends_listing:
             self._known[record.subject] = record.revision
         return record
 
@@ -96,3 +135,8 @@ class Watch(AsyncIterator[Record]):
         self._listed = {record.subject: record.revision for record in records}
         self._ready.extend(Record(key, b"", position, deleted=True) for key in sorted(self._known.keys() - self._listed.keys()))
         self._ready.extend(record for record in records if self._known.get(record.subject) != record.revision)
+        if self._owes_mark:
+            self._owes_mark = False
+            self._ready.append(Record("", b"", position, stale=records.stale, ends_listing=True))
+        # After a gap, the cache could be older than what the program knows.
+        self._keys = replace(self._keys, allow_stale=False)
