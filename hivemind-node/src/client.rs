@@ -28,8 +28,8 @@
 pub use hivemind_client::{
     AddressError, ApiErrorBody, ApiErrorKind, ClientError, Consistency, ConsumerConfig,
     ConsumerReader, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, HttpClient, HttpSettings,
-    HttpSettingsError, Instance, Job, KeyValue, Leadership, Lock, LockRequest, Lost, NewRecord,
-    ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer, RegionClient,
+    HttpSettingsError, Instance, Job, KeyValue, Leadership, Lock, LockRequest, Lost, MaybeStale,
+    NewRecord, ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer, RegionClient,
     RegionCommand, RegionError, RegionQuery, RegionResult, Registration, Revision, Session,
     SessionRequest, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject,
     SubjectError, SubjectFilter, Transaction, Written, later::SessionId, retry_delay,

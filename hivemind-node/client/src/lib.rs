@@ -28,6 +28,7 @@ mod sending;
 mod services;
 mod session;
 mod shared_reads;
+mod sharers;
 mod stop;
 mod transport;
 mod unique_id;
@@ -60,6 +61,7 @@ use self::error::Refused as _;
 pub use self::keys::KeyValue;
 pub use self::keys::key_client::KeyClient;
 pub use self::keys::key_pages::{KeyPages, RecordSelection};
+pub use self::keys::stale_reads::MaybeStale;
 pub use self::keys::transaction::Transaction;
 pub use self::lock::{Leadership, Lock, LockRequest};
 pub use self::node_access::{BoxFuture, NodeSide};
@@ -108,6 +110,7 @@ pub enum Consistency {
 /// | subject | methods |
 /// |---|---|
 /// | keys | [`get`](Self::get), [`put`](Self::put), [`get_json`](Self::get_json), [`put_json`](Self::put_json), [`delete`](Self::delete), [`list`](Self::list), [`watch_keys`](Self::watch_keys), [`transaction`](Self::transaction) |
+/// | keys without a quorum | [`get_allowing_stale`](Self::get_allowing_stale), [`list_allowing_stale`](Self::list_allowing_stale), [`watch_keys_allowing_stale`](Self::watch_keys_allowing_stale) |
 /// | one at a time | [`lock`](Self::lock), [`leader`](Self::leader), [`session`](Self::session) |
 /// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume), [`consume_until`](Self::consume_until) |
 /// | services | [`register`](Self::register), [`instances`](Self::instances) |
@@ -239,7 +242,9 @@ impl RegionClient {
     fn outlasts(&self, error: &ClientError, has_answered: bool) -> bool {
         error.is_temporary()
             && self.access.is_running()
-            && (has_answered || !matches!(error, ClientError::Unreachable { .. }))
+            && (has_answered
+                || self.http().is_some_and(HttpClient::has_answered)
+                || !matches!(error, ClientError::Unreachable { .. }))
     }
 
     /// The same client that writes in the name of a user or application of this host:

@@ -19,8 +19,10 @@ use crate::lock::table::{entry_name, registry};
 use crate::own_instances::{mark_if_private, put_own_instance};
 use crate::renewals::DEFAULT_TTL;
 use crate::sending::Requests as _;
+use crate::sharers::Share;
 use crate::{
-    ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, milliseconds, routes,
+    ClientError, HttpClient, NewRecord, RETRY_DELAY, RegionClient, Revision, WRITE_REPETITION,
+    milliseconds, routes,
 };
 
 /// An instance of a service that clients should use.
@@ -47,6 +49,9 @@ impl RegionClient {
     /// the grant `write global/registry`. Over HTTP, an endpoint on `localhost` is registered only
     /// at the client's first node, which must run on this machine. An instance on the host of that
     /// node can also be registered while its site is partitioned.
+    ///
+    /// The processes of a machine or container can register the same instance and endpoint. The
+    /// last one to end removes it.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -78,11 +83,12 @@ impl RegionClient {
             json: json!({ "name": instance, "endpoints": { "main": endpoint } }).to_string(),
             is_local: Endpoint::parse(endpoint).is_some_and(|endpoint| endpoint.is_local()),
         };
-        let revision = Box::pin(entry.put()).await?;
+        let register = Box::pin(entry.put(&entry.client));
+        let (share, revision) = Share::join(service, instance, endpoint, register).await?;
         let (errors, error) = watch::channel(None);
         let (stop, stopped) = oneshot::channel();
         // Not supervised: without it, the entry ends after its TTL.
-        let task = tokio::spawn(entry.keep(revision, errors, stopped));
+        let task = tokio::spawn(entry.keep(share, revision, errors, stopped));
         Ok(Registration { error, stop, task })
     }
 
@@ -225,7 +231,7 @@ impl Registration {
         self.error.borrow().clone()
     }
 
-    /// Removes the instance, and waits for that.
+    /// Removes the instance unless another process has registered it too, and waits for that.
     ///
     /// # Errors
     /// [`ClientError`]. The instance then disappears after its TTL.
@@ -246,10 +252,12 @@ struct OwnEntry {
 impl OwnEntry {
     async fn keep(
         self,
+        share: Share,
         mut revision: Revision,
         errors: watch::Sender<Option<ClientError>>,
         mut stopped: oneshot::Receiver<()>,
     ) -> Result<(), ClientError> {
+        let renewer = self.client.without_restart_wait();
         loop {
             let pause = if errors
                 .borrow()
@@ -265,11 +273,11 @@ impl OwnEntry {
                 () = sleep(pause) => {}
             }
             // It is not cancelled, because it could then overtake the deletion.
-            let renewed = self.put().await;
+            let renewed = self.put(&renewer).await;
             revision = *renewed.as_ref().unwrap_or(&revision);
             errors.send_replace(renewed.err());
         }
-        match self.delete(revision).await {
+        match share.leave(Box::pin(self.delete(revision))).await {
             // It has expired, or a successor has replaced it.
             Err(error) if error.kind() == ApiErrorKind::Changed => Ok(()),
             result => result,
@@ -277,8 +285,8 @@ impl OwnEntry {
     }
 
     /// Writes or renews the entry. Returns its revision.
-    async fn put(&self) -> Result<Revision, ClientError> {
-        let Some(http) = self.client.http() else {
+    async fn put(&self, client: &RegionClient) -> Result<Revision, ClientError> {
+        let Some(http) = client.http() else {
             return self.put_through_node().await;
         };
         let request = routes::registry_entry(&self.path)
@@ -286,7 +294,9 @@ impl OwnEntry {
             .put()
             .content("application/json", self.json.clone().into());
         let response = if self.is_local {
-            http.send_to_first(&request).await?
+            WRITE_REPETITION
+                .run(|| http.send_to_first(&request))
+                .await?
         } else {
             http.send_until_decided(&request).await?
         };

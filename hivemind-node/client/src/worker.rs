@@ -257,7 +257,7 @@ impl Worker {
         // A record in a lost response would use up an attempt, and wait for the timeout.
         let client = RegionClient {
             retries_unknown: true,
-            ..client.clone()
+            ..client.without_restart_wait()
         };
         Ok(Worker {
             reader: client.consumer(stream, consumer),

@@ -9,9 +9,11 @@ import sys
 from hivemind_client import AsyncClient, Closed, Error, LockLost
 
 
-@functools.cache
-def client_with(credential):
-    return AsyncClient(sys.argv[1:], credential=credential)
+def new_client(credential):
+    return AsyncClient(sys.argv[1:], credential=credential) if sys.argv[1:] else AsyncClient(credential=credential)
+
+
+client_with = functools.cache(new_client)
 
 
 def shown(record):
@@ -23,7 +25,7 @@ class Conversation:
         self.line = line
         # A stop closes the whole client.
         can_stop = line["call"].keys() & {"consume_until", "lead_until"}
-        self.client = AsyncClient(sys.argv[1:], credential=line["credential"]) if can_stop else client_with(line["credential"])
+        self.client = new_client(line["credential"]) if can_stop else client_with(line["credential"])
         self.replies = asyncio.Queue()
         self.task = asyncio.create_task(self.run())
 
@@ -56,6 +58,32 @@ class Conversation:
     async def watch(self, prefix):
         async for record in self.client.watch(prefix):
             self.say(value=shown(record))
+
+    async def get_stale(self, key):
+        record = await self.client.get(key, allow_stale=True)
+        return [shown(record), record.stale]
+
+    async def list_stale(self, prefix):
+        records = await self.client.list(prefix, allow_stale=True)
+        return [[shown(record) for record in records], records.stale]
+
+    async def watch_listing(self, prefix, allow_stale):
+        watch = self.client.watch(prefix, allow_stale=allow_stale, mark_listed=True)
+        keys = []
+        while not (record := await anext(watch)).ends_listing:
+            keys.append(shown(record))
+        self.say(value=[keys, record.stale])
+        change = await anext(watch)
+        return [shown(change), change.stale]
+
+    async def report(self, name, key):
+        while True:
+            with contextlib.suppress(LockLost):
+                async with self.client.lock(name) as lock:
+                    while lock.is_held():
+                        await self.client.transaction().check_lock(lock).put(key, str(lock.token)).commit()
+                        self.say(value=lock.token)
+                        await lock.wait_until_lost(0.2)
 
     async def transaction(self, checks, puts):
         steps = self.client.transaction()

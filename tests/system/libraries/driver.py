@@ -12,9 +12,11 @@ from hivemind_client import Client, Closed, Error, LockLost
 OUTPUT = threading.Lock()
 
 
-@functools.cache
-def client_with(credential):
-    return Client(sys.argv[1:], credential=credential)
+def new_client(credential):
+    return Client(sys.argv[1:], credential=credential) if sys.argv[1:] else Client(credential=credential)
+
+
+client_with = functools.cache(new_client)
 
 
 def shown(record):
@@ -26,7 +28,7 @@ class Conversation:
         self.line = line
         # A stop closes the whole client.
         can_stop = line["call"].keys() & {"consume_until", "lead_until"}
-        self.client = Client(sys.argv[1:], credential=line["credential"]) if can_stop else client_with(line["credential"])
+        self.client = new_client(line["credential"]) if can_stop else client_with(line["credential"])
         self.replies = queue.Queue()
         threading.Thread(target=self.run, daemon=True).start()
 
@@ -60,6 +62,31 @@ class Conversation:
     def watch(self, prefix):
         for record in self.client.watch(prefix):
             self.say(value=shown(record))
+
+    def get_stale(self, key):
+        record = self.client.get(key, allow_stale=True)
+        return [shown(record), record.stale]
+
+    def list_stale(self, prefix):
+        records = self.client.list(prefix, allow_stale=True)
+        return [[shown(record) for record in records], records.stale]
+
+    def watch_listing(self, prefix, allow_stale):
+        watch = self.client.watch(prefix, allow_stale=allow_stale, mark_listed=True)
+        keys = []
+        while not (record := next(watch)).ends_listing:
+            keys.append(shown(record))
+        self.say(value=[keys, record.stale])
+        change = next(watch)
+        return [shown(change), change.stale]
+
+    def report(self, name, key):
+        while True:
+            with contextlib.suppress(LockLost), self.client.lock(name) as lock:
+                while lock.is_held():
+                    self.client.transaction().check_lock(lock).put(key, str(lock.token)).commit()
+                    self.say(value=lock.token)
+                    lock.wait_until_lost(0.2)
 
     def transaction(self, checks, puts):
         steps = self.client.transaction()

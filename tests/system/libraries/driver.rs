@@ -38,6 +38,10 @@ enum Call {
     GuardedPut(String, String),
     Instances([String; 1]),
     Queue(String, String, String),
+    GetStale([String; 1]),
+    ListStale([String; 1]),
+    WatchListing(String, bool),
+    Report(String, String),
 }
 
 #[derive(Deserialize)]
@@ -76,6 +80,22 @@ impl Conversation {
         }
     }
 
+    /// Writes a key for as long as it leads.
+    async fn report(
+        &self,
+        client: &RegionClient,
+        lock: &str,
+        key: &str,
+        token: u64,
+    ) -> Result<(), ClientError> {
+        loop {
+            let steps = client.transaction().check_lock(lock, token);
+            steps.put(key, token.to_string()).commit().await?;
+            self.say(&json!(token));
+            tokio::time::sleep(Duration::from_millis(200)).await;
+        }
+    }
+
     async fn lead(&self, leadership: Leadership) {
         self.say(&json!(leadership.token()));
         leadership.stopping().await;
@@ -108,6 +128,35 @@ async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<V
                     .iter()
                     .for_each(|record| story.say(&shown(record)));
             }
+        }
+        Call::GetStale([key]) => {
+            let found = client.get_allowing_stale(&key).await?;
+            json!([found.value.as_ref().map(shown), found.is_stale])
+        }
+        Call::ListStale([prefix]) => {
+            let found = client.list_allowing_stale(&prefix).await?;
+            json!([
+                found.value.iter().map(shown).collect::<Value>(),
+                found.is_stale
+            ])
+        }
+        Call::WatchListing(prefix, allows_stale) => {
+            let mut watcher = if allows_stale {
+                client.watch_keys_allowing_stale(&prefix)
+            } else {
+                client.watch_keys(&prefix)
+            };
+            let mut keys = Vec::new();
+            while watcher.is_listing() {
+                keys.extend(watcher.next().await?.records.iter().map(shown));
+            }
+            story.say(&json!([keys, watcher.is_stale()]));
+            let change = watcher.next().await?;
+            json!([shown(&change.records[0]), watcher.is_stale()])
+        }
+        Call::Report(name, key) => {
+            let work = |token| story.report(&client, &name, &key, token);
+            json!(client.lock(&name).lead(work).await??)
         }
         Call::Transaction(checks, puts) => {
             let checked = checks
@@ -196,7 +245,7 @@ async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<V
 async fn main() -> Result<(), Error> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let node;
-    let client = if arguments[0] == "embedded" {
+    let client = if arguments.first().is_some_and(|first| first == "embedded") {
         let builder = Node::join("embedded", &arguments[1])
             .token_file(&arguments[2])
             .listen("127.0.0.1:0".parse()?);
@@ -207,11 +256,11 @@ async fn main() -> Result<(), Error> {
         node.joined().await?;
         node.region("global")
     } else {
-        HttpClient::new(&HttpSettings {
-            endpoints: arguments,
-            ..HttpSettings::default()
-        })?
-        .region("global")
+        let mut settings = HttpSettings::default();
+        if !arguments.is_empty() {
+            settings.endpoints = arguments;
+        }
+        HttpClient::new(&settings)?.region("global")
     };
     let mut conversations = BTreeMap::<u64, (Arc<Conversation>, mpsc::Sender<bool>)>::new();
     let mut lines = BufReader::new(stdin()).lines();
@@ -223,7 +272,7 @@ async fn main() -> Result<(), Error> {
             reply,
             stop,
         } = serde_json::from_str(&line)?;
-        let Some((call, credential)) = call.zip(credential) else {
+        let Some(call) = call else {
             let (story, replies) = &conversations[&id];
             if stop {
                 story.stop.notify_one();
@@ -239,7 +288,10 @@ async fn main() -> Result<(), Error> {
             stop: Notify::new(),
         });
         conversations.insert(id, (Arc::clone(&story), sender));
-        let client = client.clone().with_credential(&credential);
+        let client = match credential {
+            Some(credential) => client.clone().with_credential(&credential),
+            None => client.clone(),
+        };
         tokio::spawn(async move {
             match run(client, call, &story).await {
                 Ok(value) => story.say(&value),

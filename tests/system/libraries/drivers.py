@@ -21,7 +21,7 @@ from harness.consul import HivemindCluster
 TIMEOUT = 120
 RUST_DRIVER = PROGRAMS / "examples/story_driver"
 PYTHONS = {"python": sys.executable, "newest": Path("target/newest-python/bin/python").absolute()}
-# The drivers whose arguments are endpoints.
+# The drivers whose arguments are endpoints. Without any, they use the default of their client.
 COMMANDS = {"http": [RUST_DRIVER]} | {name: [python, Path(__file__).with_name("driver.py")] for name, python in PYTHONS.items()}
 COMMANDS["asyncio"] = [sys.executable, Path(__file__).with_name("asyncio_driver.py")]
 

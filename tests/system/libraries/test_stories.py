@@ -133,6 +133,59 @@ def test_a_lock_and_an_instance_last_until_their_program_ends_them(site, client)
 
 
 @for_each_client
+def test_an_instance_stays_until_its_last_registration_ends(site, client):
+    name = f"shared-{client.name}"
+    old, new = (client.begin("register", name, "one", "http://192.0.2.1:8080") for _ in range(2))
+    assert old.next() is new.next() is None
+    old.reply(False).next()
+    assert send(site.nodes[0].ports.http, "GET", f"/srv/{name}/one").status == 200
+    new.reply(False).next()
+    assert send(site.nodes[0].ports.http, "GET", f"/srv/{name}/one").status == 404
+
+
+@for_each_client
+def test_a_watch_tells_when_its_first_listing_is_complete(site, client):
+    prefix = f"listed/{client.name}/"
+    empty = client.begin("watch_listing", prefix, False)
+    assert empty.next() == [[], False]
+    keys = [f"{prefix}{place:04}" for place in range(1100)]
+    for start in range(0, len(keys), 100):
+        client("transaction", {}, dict.fromkeys(keys[start : start + 100], b""))
+    assert empty.next()[0]["subject"] == keys[0]
+    listed, is_stale = client("watch_listing", prefix, True)
+    assert ([record["subject"] for record in listed], is_stale) == (keys, False)
+
+
+@for_each_client
+def test_each_call_reports_a_missing_grant(site, client):
+    secret = site.tool("credential", "create", f"stranger-{client.name}", "--grant", "write global/elsewhere")
+    until(lambda: failure_of(client, "get", "a", credential=secret)[0] != "unauthorized")
+    for call in [
+        *[(name, "a") for name in ["get", "get_stale", "list", "list_stale", "watch", "delete", "lead_until"]],
+        ("watch_listing", "a", True),
+        ("put", "a", bytes(500_000)),
+        ("transaction", {}, {"a": b""}),
+        ("append", "kv", "a", b""),
+        ("consume", "kv", "a"),
+        ("register", "a", "one", "192.0.2.1:80"),
+    ]:
+        assert failure_of(client, *call, credential=secret) == ("forbidden", False), call[0]
+
+
+@for_each_client
+def test_a_watch_ends_when_it_loses_its_grant(site, client):
+    name = f"demoted-{client.name}"
+    secret = site.tool("credential", "create", name, "--grant", "write global/kv")
+    until(lambda: client.works(credential=secret))
+    watch = client.begin("watch_listing", name, False, credential=secret)
+    watch.next()
+    site.tool("credential", "set", name, "--revoke", "write global/kv", "--grant", "read global/elsewhere")
+    until(lambda: not client.works(credential=secret))
+    client("put", name, b"")
+    assert failure_of(watch.next) == ("forbidden", False)
+
+
+@for_each_client
 def test_a_failed_record_comes_again_later_and_can_be_retried_alone(site, client):
     stream = f"failing-{client.name}"
     site.tool("stream", "create", stream)
@@ -381,6 +434,10 @@ def test_kills_and_pauses_lose_no_increment_change_or_record(site):
 def test_without_a_quorum_each_error_says_whether_anything_may_have_changed(site):
     locks = [client.begin("lock", f"quorum-{client.name}", 6, TIMEOUT) for client in site.drivers]
     assert all(lock.next() for lock in locks)
+    site.drivers[0]("put", "cached/colour", b"blue")
+    for client in site.drivers:
+        until(lambda client=client: client("get", "cached/colour"))
+    until(lambda: '"cached/colour"' in site.nodes[0].request("GET", "/api/v1/kv?prefix=cached/&consistency=local"))
     for node in site.nodes[1:]:
         node.program.kill()
     try:
@@ -389,6 +446,9 @@ def test_without_a_quorum_each_error_says_whether_anything_may_have_changed(site
         assert set(failures) <= {("no-quorum", False), ("outcome-unknown", True)}
         assert [failure_of(read.next) for read in reads] == [("no-quorum", False)] * len(site.drivers)
         assert [lock.reply(True).next() for lock in locks] == [False] * len(site.drivers)
+
+        for record, is_stale in with_each(site, lambda client: client("get_stale", "cached/colour")):
+            assert (record["value"], is_stale) == (b"blue".hex(), True)
 
         # After any other status, a browser would not connect again.
         stream = send(site.nodes[0].ports.http, "GET", "/api/v1/kv", headers={"Accept": "text/event-stream", "Last-Event-ID": "1"})

@@ -3,6 +3,7 @@
 pub(crate) mod fenced_transaction;
 pub(crate) mod key_client;
 pub(crate) mod key_pages;
+pub(crate) mod stale_reads;
 pub(crate) mod transaction;
 
 use std::sync::Arc;
@@ -179,14 +180,20 @@ impl RegionClient {
     /// # Errors
     /// [`ClientError`].
     pub async fn list(&self, prefix: &str) -> Result<Vec<Arc<Record>>, ClientError> {
+        self.list_pages(prefix, Consistency::Latest).await
+    }
+
+    async fn list_pages(
+        &self,
+        prefix: &str,
+        consistency: Consistency,
+    ) -> Result<Vec<Arc<Record>>, ClientError> {
         let mut pages = KeyPages::new(
             RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix),
         );
         let mut keys = Vec::new();
         while !pages.is_complete() {
-            let page = self
-                .page(&pages.next_query(PAGE), Consistency::Latest)
-                .await?;
+            let page = self.page(&pages.next_query(PAGE), consistency).await?;
             pages.advance(&page);
             keys.extend(page.records);
         }

@@ -191,6 +191,11 @@ async fn commit_over_http(
         .in_region(&client.region)
         .post()
         .json(&TransactionBody { steps });
+    let http = if locks.is_empty() {
+        http
+    } else {
+        &http.for_leader()
+    };
     match http
         .send_until_decided_if_safe(&request.idempotency_key(unique_id()))
         .await

@@ -229,7 +229,7 @@ impl LockRequest {
             .as_deref()
             .map_or_else(|| Ok(self.client.own_name()), entry_name)?;
         let contender = Contender {
-            client: self.client.clone(),
+            client: self.client.without_restart_wait(),
             name: lock_name(&self.name)?,
             holder,
             ttl: self.ttl,

@@ -1,6 +1,8 @@
 //! Chooses the node for each request of an [`HttpClient`], and retries changes whose response is
 //! lost.
 
+use std::io::ErrorKind;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
@@ -12,6 +14,8 @@ use tokio::time::{sleep, timeout};
 use super::endpoint::{ExchangeError, Limits, MAX_RESPONSE_BYTES};
 use super::http_client::{HttpClient, parse};
 use super::node_client::{ApiResponse, SendError, attempt};
+use super::restart_wait::{RestartWait, is_not_ready};
+use super::server_address::{ConnectError, ServerAddress};
 use crate::request::ApiRequest;
 use crate::retry_policy::Attempts;
 use crate::{ClientError, WRITE_REPETITION, routes};
@@ -25,6 +29,7 @@ const LIMITS: Limits = Limits {
 /// The time between two checks of a node whose response is missing, and the time that it has for
 /// each.
 const PROBE_TIME: Duration = Duration::from_secs(3);
+const SOCKET_DENIED: &str = "permission denied; only root, the daemon's user and the group of the socket may use it; use sudo, or a URL and a credential";
 
 impl HttpClient {
     /// Sends any request of the API, and parses the JSON of its response. A change is sent only
@@ -45,7 +50,13 @@ impl HttpClient {
         &self,
         request: &ApiRequest,
     ) -> Result<ApiResponse, ClientError> {
-        self.exchange(0, request).await
+        let mut restart = RestartWait::new(self, request);
+        loop {
+            match self.exchange(0, request).await {
+                Ok(response) => return Ok(response),
+                Err(error) => restart.retry_after(error).await?,
+            }
+        }
     }
 
     /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose retry does no
@@ -107,16 +118,34 @@ impl HttpClient {
 
     /// Sends a request to the first node that responds. Also returns the number of that node.
     async fn send_to_any(&self, request: &ApiRequest) -> (usize, Result<ApiResponse, ClientError>) {
+        let mut restart = RestartWait::new(self, request);
+        loop {
+            let (number, error) = match self.try_each_node(request).await {
+                (number, Ok(response)) => return (number, Ok(response)),
+                (number, Err(error)) => (number, error),
+            };
+            if let Err(error) = restart.retry_after(error).await {
+                return (number, Err(error));
+            }
+        }
+    }
+
+    async fn try_each_node(
+        &self,
+        request: &ApiRequest,
+    ) -> (usize, Result<ApiResponse, ClientError>) {
         let mut number = self.preferred.number();
         let mut failure = None;
         for _ in 0..self.servers.len() {
             match self.send_to(number, request).await {
                 // Another node may have a connection to the voters. Nothing was changed.
-                Err(ClientError::Unavailable) => failure = Some(ClientError::Unavailable),
+                Err(error) if error == ClientError::Unavailable || is_not_ready(&error) => {
+                    failure = Some(error)
+                }
                 // A node that has responded knows more about the cause.
                 Err(error @ ClientError::Unreachable { .. }) => {
                     failure = failure
-                        .filter(|failure| *failure == ClientError::Unavailable)
+                        .filter(|failure| !matches!(failure, ClientError::Unreachable { .. }))
                         .or(Some(error));
                 }
                 result => return (number, result),
@@ -144,6 +173,7 @@ impl HttpClient {
         };
         let is_useful = match &result {
             Ok(response) => !waits_in_vain(request, &response.headers),
+            Err(error) if is_not_ready(error) => false,
             Err(error) => !matches!(
                 error,
                 ClientError::Unavailable
@@ -166,30 +196,50 @@ impl HttpClient {
     ) -> Result<ApiResponse, ClientError> {
         let server = &self.servers[number];
         let lost = |reason| self.lost(number, request, reason);
-        attempt(server, request, self.authorization.as_ref(), LIMITS)
-            .await
-            .map_err(|error| match error {
-                SendError::Exchange(ExchangeError::NoResponse(reason))
-                | SendError::Unreadable { reason, .. } => lost(reason),
-                SendError::Exchange(unsent) => ClientError::Unreachable {
-                    node: server.address.to_string(),
-                    reason: unsent.to_string(),
-                },
-                SendError::Foreign(status) if status.is_server_error() => {
-                    lost(format!("status {status}"))
+        let result = attempt(server, request, self.authorization.as_ref(), LIMITS).await;
+        if matches!(result, Ok(_) | Err(SendError::Problem(_))) {
+            self.has_answered.store(true, Ordering::Relaxed);
+        }
+        result.map_err(|error| match error {
+            SendError::Exchange(ExchangeError::NoResponse(reason))
+            | SendError::Unreadable { reason, .. } => lost(reason),
+            SendError::Exchange(unsent) if self.is_socket_denied(&unsent) => {
+                let detail = format!("{}: {SOCKET_DENIED}", server.address);
+                ClientError::rejected(ApiErrorKind::Forbidden, detail)
+            }
+            SendError::Exchange(unsent) => ClientError::Unreachable {
+                node: server.address.to_string(),
+                reason: unsent.to_string(),
+            },
+            SendError::Foreign(status) if status.is_server_error() => {
+                lost(format!("status {status}"))
+            }
+            SendError::Foreign(_) => ClientError::Unsupported,
+            SendError::Problem(problem) => match problem.error_kind() {
+                Some(ApiErrorKind::NoQuorum) => ClientError::Unavailable,
+                Some(ApiErrorKind::OutcomeUnknown) => {
+                    lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT))
                 }
-                SendError::Foreign(_) => ClientError::Unsupported,
-                SendError::Problem(problem) => match problem.error_kind() {
-                    Some(ApiErrorKind::Unavailable | ApiErrorKind::NoQuorum) => {
-                        ClientError::Unavailable
-                    }
-                    Some(ApiErrorKind::OutcomeUnknown) => {
-                        lost(format!("status {}", StatusCode::GATEWAY_TIMEOUT))
-                    }
-                    Some(ApiErrorKind::TooMany) => ClientError::Busy,
-                    _ => ClientError::Rejected(problem),
-                },
-            })
+                Some(ApiErrorKind::TooMany) => ClientError::Busy,
+                _ => ClientError::Rejected(problem),
+            },
+        })
+    }
+
+    /// Whether a node has ever responded. Until then, the addresses may be wrong.
+    pub(crate) fn has_answered(&self) -> bool {
+        self.has_answered.load(Ordering::Relaxed)
+    }
+
+    /// Whether this user may not open the daemon's socket, and has no other endpoint. A daemon that
+    /// restarts sets the mode of its socket a moment later, so only a new client can tell.
+    fn is_socket_denied(&self, error: &ExchangeError) -> bool {
+        let ExchangeError::Connect(ConnectError::Refused(error)) = error else {
+            return false;
+        };
+        error.kind() == ErrorKind::PermissionDenied
+            && matches!(&*self.servers, [only] if matches!(only.address, ServerAddress::Socket(_)))
+            && !self.has_answered()
     }
 
     /// The error if a request may have arrived, but has no response.

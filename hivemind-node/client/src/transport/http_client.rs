@@ -3,6 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
 use http::HeaderValue;
@@ -12,15 +14,19 @@ use thiserror::Error;
 use super::endpoint::Endpoint;
 use super::node_choice::NodeChoice;
 use super::node_client::{self, ApiResponse};
+use super::restart_wait::RESTART_WAIT;
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
 use crate::{Access, ClientError, RegionClient};
 
 /// How an [`HttpClient`] reaches the cluster.
+///
+/// If the only endpoint is that in `HIVEMIND_ADDR`, the variables `HIVEMIND_CA_FILE` and
+/// `HIVEMIND_CREDENTIAL_FILE` provide the fields that are `None`.
 #[derive(Clone)]
 pub struct HttpSettings {
     /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the
-    /// daemon's Unix socket. If one does not respond, the client uses the next. Default: the daemon
-    /// on this machine.
+    /// daemon's Unix socket. If one does not respond, the client uses the next. Default:
+    /// `HIVEMIND_ADDR`, or else the daemon on this machine.
     pub endpoints: Vec<String>,
     /// The file with the cluster's CA certificate, which `hivemind ca` prints. Needed for `https`.
     pub ca_file: Option<PathBuf>,
@@ -30,12 +36,56 @@ pub struct HttpSettings {
 
 impl Default for HttpSettings {
     fn default() -> Self {
+        let local = || format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}");
         HttpSettings {
-            endpoints: vec![format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}")],
+            endpoints: vec![address_in_environment().unwrap_or_else(local)],
             ca_file: None,
             credential: None,
         }
     }
+}
+
+impl HttpSettings {
+    /// The other variables belong to `HIVEMIND_ADDR`, so its credential is sent to no other
+    /// address.
+    fn with_environment(mut self) -> Result<Self, HttpSettingsError> {
+        if address_in_environment().is_none_or(|address| self.endpoints != [address]) {
+            return Ok(self);
+        }
+        self.ca_file = self
+            .ca_file
+            .or_else(|| file_in_environment("HIVEMIND_CA_FILE"));
+        if self.credential.is_none()
+            && let Some(file) = file_in_environment("HIVEMIND_CREDENTIAL_FILE")
+        {
+            let text = hivemind_atomic_file::read_text(&file).map_err(|error| {
+                HttpSettingsError::CredentialFile {
+                    file: file.display().to_string(),
+                    reason: error.to_string(),
+                }
+            })?;
+            // `hivemind init` prints the recovery key on a second line.
+            let secret = text
+                .trim()
+                .lines()
+                .next()
+                .ok_or(HttpSettingsError::Credential)?;
+            self.credential = Some(secret.to_owned());
+        }
+        Ok(self)
+    }
+}
+
+fn address_in_environment() -> Option<String> {
+    std::env::var("HIVEMIND_ADDR")
+        .ok()
+        .filter(|address| !address.is_empty())
+}
+
+fn file_in_environment(variable: &str) -> Option<PathBuf> {
+    std::env::var_os(variable)
+        .filter(|file| !file.is_empty())
+        .map(PathBuf::from)
 }
 
 impl fmt::Debug for HttpSettings {
@@ -68,11 +118,22 @@ pub enum HttpSettingsError {
     /// The credential has characters that no credential has.
     #[error("the credential is not valid; use the line that `hivemind credential create` prints")]
     Credential,
+    /// The file in `HIVEMIND_CREDENTIAL_FILE` cannot be read.
+    #[error("cannot read the credential file {file}: {reason}; check HIVEMIND_CREDENTIAL_FILE")]
+    #[non_exhaustive]
+    CredentialFile {
+        /// The file.
+        file: String,
+        /// Why it cannot be read.
+        reason: String,
+    },
 }
 
 /// Access to the records of a cluster for applications without a node. Cheap to clone.
 ///
-/// It keeps connections open. If a node does not respond, it uses the next one.
+/// It keeps connections open. If a node does not respond, it uses the next one. After its first
+/// response, each call waits up to 10 s for a daemon that restarts. For a shorter deadline, use
+/// `tokio::time::timeout`.
 ///
 /// ```no_run
 /// # mod hivemind_node { pub use hivemind_client as client; }
@@ -94,6 +155,13 @@ pub struct HttpClient {
     /// The server that responded last.
     pub(crate) preferred: Arc<NodeChoice>,
     pub(crate) authorization: Option<HeaderValue>,
+    pub(super) has_answered: Arc<AtomicBool>,
+    /// How long a request waits for a daemon that restarts.
+    pub(super) restart_wait: Duration,
+    /// Whether it waits as long for a quorum.
+    pub(super) waits_for_quorum: bool,
+    /// Whether reads have the header [`hivemind_api::FAIL_FAST`].
+    pub(crate) fails_fast: bool,
 }
 
 impl fmt::Debug for HttpClient {
@@ -115,7 +183,7 @@ impl HttpClient {
             endpoints,
             ca_file,
             credential,
-        } = settings;
+        } = settings.clone().with_environment()?;
         let authorization = credential.as_deref().map(authorization).transpose()?;
         let ca_certificates = ca_file.as_deref().map(read_ca_certificates).transpose()?;
         let address = |endpoint: &String| {
@@ -145,11 +213,19 @@ impl HttpClient {
             .map(Endpoint::new)
             .map(Arc::new)
             .collect();
-        Ok(HttpClient {
+        Ok(HttpClient::of_servers(servers, authorization))
+    }
+
+    fn of_servers(servers: Arc<[Arc<Endpoint>]>, authorization: Option<HeaderValue>) -> Self {
+        HttpClient {
             servers,
             preferred: Arc::default(),
             authorization,
-        })
+            has_answered: Arc::default(),
+            restart_wait: RESTART_WAIT,
+            waits_for_quorum: false,
+            fails_fast: false,
+        }
     }
 
     /// A client of one node, for an application that has found it in its own way.
@@ -160,11 +236,8 @@ impl HttpClient {
         endpoint: Arc<Endpoint>,
         credential: Option<&str>,
     ) -> Result<Self, HttpSettingsError> {
-        Ok(HttpClient {
-            servers: [endpoint].into(),
-            preferred: Arc::default(),
-            authorization: credential.map(authorization).transpose()?,
-        })
+        let authorization = credential.map(authorization).transpose()?;
+        Ok(HttpClient::of_servers([endpoint].into(), authorization))
     }
 
     /// Access to the records of a region. The region `global` always exists.

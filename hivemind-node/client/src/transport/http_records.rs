@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use data_encoding::BASE64;
-use hivemind_api::STALE_SINCE;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
+use hivemind_api::{FAIL_FAST, STALE_SINCE};
 use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written};
 use hivemind_records::{
     ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart,
@@ -284,8 +284,13 @@ impl HttpClient {
     ) -> Result<DatedReply, ClientError> {
         let consistency = consistency_text(consistency);
         let get = async |path: Route| {
-            self.send(&path.with("consistency", consistency).get())
-                .await
+            let mut request = path.with("consistency", consistency).get();
+            if self.fails_fast {
+                request
+                    .headers
+                    .insert(FAIL_FAST, HeaderValue::from_static("true"));
+            }
+            self.send(&request).await
         };
         match query {
             Query::Newest {

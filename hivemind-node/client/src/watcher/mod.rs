@@ -84,6 +84,18 @@ impl RegionClient {
             is_position_known: true,
             page: WATCH_BATCH,
             pieces: None,
+            allows_stale: false,
+            is_stale: false,
+        }
+    }
+
+    /// Like [`watch_keys`](Self::watch_keys). If there is no quorum, the first keys are from the
+    /// node's cache or replica, and the watcher [says so](RecordWatcher::is_stale). The changes
+    /// since then follow when there is a quorum.
+    pub fn watch_keys_allowing_stale(&self, prefix: &str) -> RecordWatcher {
+        RecordWatcher {
+            allows_stale: true,
+            ..self.watch_keys(prefix)
         }
     }
 
@@ -123,6 +135,9 @@ pub struct RecordWatcher {
     page: u32,
     /// Only for a cache of a table.
     pieces: Option<Box<PageReader>>,
+    /// Whether the pages of the present list may be from the cache.
+    allows_stale: bool,
+    is_stale: bool,
 }
 
 impl RecordWatcher {
@@ -138,6 +153,8 @@ impl RecordWatcher {
             has_started: false,
             page: WATCH_BATCH,
             pieces: None,
+            allows_stale: false,
+            is_stale: false,
             is_position_known: !matches!(from, ReadStart::After(_)),
         }
     }
@@ -160,12 +177,39 @@ impl RecordWatcher {
         }
     }
 
+    /// Whether further keys of a list follow. When this is false after [`next`](Self::next), the
+    /// caller has all keys. `next` also returns if the list is empty.
+    ///
+    /// ```no_run
+    /// # use hivemind_client::{ClientError, RegionClient};
+    /// # async fn example(region: RegionClient) -> Result<(), ClientError> {
+    /// let mut watcher = region.watch_keys("settings/");
+    /// let mut settings = Vec::new();
+    /// while watcher.is_listing() {
+    ///     settings.extend(watcher.next().await?.records);
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn is_listing(&self) -> bool {
+        self.cursor.is_listing()
+    }
+
+    /// Whether keys of the first list are from the node's cache, because there was no quorum. Only
+    /// [`RegionClient::watch_keys_allowing_stale`] permits that. It is false again after the next
+    /// change.
+    pub fn is_stale(&self) -> bool {
+        self.is_stale
+    }
+
     /// `None`: the caller gets the error.
     fn retry_delay(&self, error: &ClientError) -> Option<Duration> {
         match error {
             _ if !self.client.access.is_running() => None,
             _ if error.is_about_lost_records() && !self.has_started => None,
-            ClientError::Unreachable { .. } if self.has_started => Some(RETRY_DELAY),
+            ClientError::Unreachable { .. } if self.client.outlasts(error, self.has_started) => {
+                Some(RETRY_DELAY)
+            }
             ClientError::NotReady { .. } => Some(RETRY_DELAY),
             _ => WatchCursor::retry_delay(error),
         }
@@ -181,6 +225,8 @@ impl RecordWatcher {
         let needs_list = answer.has_gap && self.is_table().await?;
         // The position changes only after the last wait, so that a cancelled call loses nothing.
         self.is_position_known = true;
+        self.allows_stale = false;
+        self.is_stale &= !has_news(&answer);
         if needs_list {
             self.cursor.list(Consistency::Stale);
             return Ok(None);
@@ -214,6 +260,18 @@ impl RecordWatcher {
             self.is_position_known = true;
         }
         let query = self.cursor.next_query(self.page, true);
+        if self.allows_stale && self.cursor.is_listing() {
+            let query = &query;
+            let read = self
+                .client
+                .read_allowing_stale(|client, consistency| async move {
+                    client.page(query, consistency).await
+                });
+            // Boxed, because it would make the state of each watcher larger.
+            let page = Box::pin(read).await?;
+            self.is_stale |= page.is_stale;
+            return Ok(page.value);
+        }
         match &mut self.pieces {
             // Boxed, because it would make the state of each watcher larger.
             Some(pieces) => {
