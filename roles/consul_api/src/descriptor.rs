@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use hivemind_client::RoleApi;
 use hivemind_types::role::{
@@ -14,6 +15,7 @@ use tokio::sync::watch;
 
 use crate::api::{Api, ApiSettings};
 use crate::directory::{ConsulApi, Directory};
+use crate::indexes::Indexer;
 
 /// The port at which tools look for Consul.
 pub const DEFAULT_PORT: u16 = 8500;
@@ -120,6 +122,7 @@ fn install(settings: ApiSettings) -> InstalledRole {
         ConsulApi,
         DirectoryFeed {
             directory,
+            indexer: Indexer::default(),
             api: Arc::new(api),
         },
     )
@@ -128,6 +131,7 @@ fn install(settings: ApiSettings) -> InstalledRole {
 
 struct DirectoryFeed {
     directory: watch::Sender<Arc<Directory>>,
+    indexer: Indexer,
     api: RoleHandle,
 }
 
@@ -137,7 +141,8 @@ impl Apply<Directory> for DirectoryFeed {
     async fn apply(&mut self, desired: Arc<Directory>) -> Result<(), Infallible> {
         // A partial list would remove routes.
         if desired.is_complete {
-            self.directory.send_replace(desired);
+            let indexed = self.indexer.advance(desired, unix_time());
+            self.directory.send_replace(Arc::new(indexed));
         }
         Ok(())
     }
@@ -145,4 +150,14 @@ impl Apply<Directory> for DirectoryFeed {
     fn handle(&self) -> Option<RoleHandle> {
         Some(Arc::clone(&self.api))
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "indexes must rise across restarts, and a role gets no clock from its node"
+)]
+fn unix_time() -> Duration {
+    SystemTime::now()
+        .duration_since(SystemTime::UNIX_EPOCH)
+        .unwrap_or_default()
 }

@@ -43,11 +43,13 @@ pub struct Directory {
     pub(crate) hosts: Hosts,
     /// The hosts of each service, by its name in lower case.
     pub(crate) services: OrdMap<String, Hosts>,
-    by_id: OrdMap<NodeId, Arc<Host>>,
+    pub(crate) by_id: OrdMap<NodeId, Arc<Host>>,
     pub(crate) datacenters: Datacenters,
     /// The version of this node's own config.
     pub(crate) own_seq: Seq,
     pub(crate) is_complete: bool,
+    /// The index of the responses that change with this directory. 0 until the API gets it.
+    pub(crate) index: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -67,6 +69,34 @@ pub(crate) struct Host {
     pub(crate) instances: BTreeMap<String, Arc<ServiceEntry>>,
     /// All checks, by their ids.
     pub(crate) checks: BTreeMap<String, CheckState>,
+    /// They depend on the past, so they are only set in the directory that the API gets.
+    pub(crate) indexes: HostIndexes,
+}
+
+/// The indexes of a node, and those of its instances and checks by their ids.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct HostIndexes {
+    pub(crate) node: Indexes,
+    pub(crate) instances: BTreeMap<String, Indexes>,
+    pub(crate) checks: BTreeMap<String, Indexes>,
+}
+
+/// The `CreateIndex` and `ModifyIndex` of an object.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Indexes {
+    pub(crate) create: u64,
+    pub(crate) modify: u64,
+}
+
+#[cfg(feature = "io")]
+impl HostIndexes {
+    pub(crate) fn of_instance(&self, id: &str) -> Indexes {
+        self.instances.get(id).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn of_check(&self, id: &str) -> Indexes {
+        self.checks.get(id).copied().unwrap_or_default()
+    }
 }
 
 fn check(name: &str, instance: &str, health: Health) -> CheckState {
@@ -126,6 +156,7 @@ impl Host {
             checks: catalog
                 .map(|host| host.services.host_checks.clone())
                 .unwrap_or_default(),
+            indexes: HostIndexes::default(),
         };
         if let Some(node) = &mut host.outside_node {
             host.meta.clone_from(&node.meta);
@@ -280,9 +311,13 @@ impl Directory {
         let datacenter = self.datacenters.of_host(view, node);
         let host = Host::new(view, node, catalog.as_ref())
             .map(|host| Arc::new(Host { datacenter, ..host }));
-        if host.as_ref() == self.by_id.get(&node) {
-            return;
+        if host.as_ref() != self.by_id.get(&node) {
+            self.set_host(node, host);
         }
+    }
+
+    /// Adds, replaces or removes a host.
+    pub(crate) fn set_host(&mut self, node: NodeId, host: Option<Arc<Host>>) {
         if let Some(former) = self.by_id.remove(&node) {
             let key = (former.name.to_lowercase(), node);
             self.hosts.remove(&key);

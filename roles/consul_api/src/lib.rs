@@ -11,6 +11,8 @@ mod api;
 #[cfg(feature = "io")]
 mod descriptor;
 mod directory;
+#[cfg(feature = "io")]
+mod indexes;
 
 #[cfg(feature = "io")]
 pub use api::{Route, routes};

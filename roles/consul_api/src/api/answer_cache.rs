@@ -1,18 +1,15 @@
 //! Keeps the response to each query about the directory, so that all its clients share the work,
 //! and wake only if its subject changes.
 //!
-//! The cluster has no number that orders all configs. An index is the time at which this node has
-//! seen the last change. So it rises across restarts. A client with another index gets the response
-//! at once.
+//! A response has the [index](crate::indexes) of the directory in which it has last changed. A client
+//! with another index gets it at once.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use hivemind_sections::internal::Datacenters;
 use hivemind_types::ids::NodeId;
-use hivemind_types::time::Timestamp;
 use hivemind_types::view::Condition;
 use http::StatusCode;
 use imbl::ordmap::DiffItem;
@@ -30,31 +27,9 @@ const MAX_NEW_BYTES: usize = 32 << 20;
 /// What a response counts besides its body. Its query can be this large.
 const OVERHEAD: usize = 8 << 10;
 
-/// Lua prints numbers with 14 digits. With this many indexes in a millisecond, that is enough until
-/// the year 2286.
-const INDEXES_PER_MILLISECOND: u64 = 10;
-
 #[derive(Default)]
 pub(super) struct AnswerCache {
     answers: Mutex<Answers>,
-    clock: IndexClock,
-}
-
-/// The highest index so far. It keeps indexes from going back with the clock of the machine.
-#[derive(Default)]
-struct IndexClock(AtomicU64);
-
-impl IndexClock {
-    /// An index above `former`, and not below any other.
-    fn next(&self, former: u64, now: Timestamp) -> u64 {
-        let least = (now.0 * INDEXES_PER_MILLISECOND).max(former + 1);
-        self.0.fetch_max(least, Ordering::Relaxed).max(least)
-    }
-
-    /// Lets the next indexes differ from those of responses that were dropped.
-    fn skip(&self) {
-        self.0.fetch_add(1, Ordering::Relaxed);
-    }
 }
 
 #[derive(Default)]
@@ -82,7 +57,7 @@ struct Source {
 }
 
 impl Answer {
-    fn refresh(&self, query: &Query, request: &Request<'_>, clock: &IndexClock) {
+    fn refresh(&self, query: &Query, request: &Request<'_>) {
         let Source {
             datacenters,
             hosts,
@@ -127,7 +102,7 @@ impl Answer {
             return;
         }
         self.current.send_modify(|(index, body)| {
-            *index = clock.next(*index, request.node.wall_time());
+            *index = directory.index;
             if let Some(new_body) = new_body {
                 *body = new_body.into();
             }
@@ -161,7 +136,7 @@ impl AnswerCache {
         let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
         let answer = Arc::clone(answers().by_query.entry(query.clone()).or_default());
         let is_new = answer.current.borrow().0 == 0;
-        answer.refresh(query, request, &self.clock);
+        answer.refresh(query, request);
         if is_new {
             let mut answers = answers();
             answers.new_bytes += 2 * answer.current.borrow().1.len() + OVERHEAD;
@@ -170,7 +145,6 @@ impl AnswerCache {
                     .by_query
                     .retain(|_, answer| Arc::strong_count(answer) > 1);
                 answers.new_bytes = 0;
-                self.clock.skip();
             }
         }
         answer
@@ -186,7 +160,7 @@ impl AnswerCache {
             let follow = async {
                 let _turn = answer.follower.lock().await;
                 while directory.changed().await.is_ok() {
-                    answer.refresh(&query, request, &self.clock);
+                    answer.refresh(&query, request);
                 }
             };
             tokio::select! {

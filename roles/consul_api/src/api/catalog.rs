@@ -11,10 +11,10 @@ use hivemind_types::ids::NodeId;
 use serde_json::{Value, json};
 
 use super::filter::Filter;
-use super::objects::{check, flat_service, node, sample_host, service, status_name};
+use super::objects::{self, indexed, sample_host, status_name};
 use super::reply::Refusal;
 use super::request::Request;
-use crate::directory::{Directory, Host, Hosts};
+use crate::directory::{Directory, Host, Hosts, Indexes};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum List {
@@ -72,6 +72,27 @@ pub(super) fn near(request: &Request<'_>) -> Option<(NodeId, Option<String>)> {
         }
     };
     Some((host.node, host.site().map(str::to_owned)))
+}
+
+fn node(host: &Host, datacenter: &str) -> Value {
+    indexed(objects::node(host, datacenter), host.indexes.node)
+}
+
+fn service(host: &Host, id: &str, instance: &ServiceEntry) -> Value {
+    indexed(objects::service(id, instance), host.indexes.of_instance(id))
+}
+
+fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
+    indexed(objects::check(host, (id, check)), host.indexes.of_check(id))
+}
+
+/// An instance with the fields of its node, so it changes with both.
+fn flat_service(host: &Host, id: &str, instance: &ServiceEntry, datacenter: &str) -> Value {
+    let Indexes { create, modify } = host.indexes.of_instance(id);
+    let modify = modify.max(host.indexes.node.modify);
+    let node = objects::node(host, datacenter);
+    let flat = objects::flat_service(node, objects::service(id, instance));
+    indexed(flat, Indexes { create, modify })
 }
 
 impl Query {
@@ -224,7 +245,7 @@ impl Query {
         is_selected.then(|| {
             Value::from_iter([
                 ("Node", node(host, datacenter)),
-                ("Service", service(id, instance)),
+                ("Service", service(host, id, instance)),
                 ("Checks", checks.collect()),
             ])
         })
@@ -248,10 +269,10 @@ impl Query {
             List::Nodes => vec![node(host, datacenter)],
             List::ServicesOfNode | List::ServiceListOfNode => instances
                 .iter()
-                .map(|(id, instance)| service(id, instance))
+                .map(|(id, instance)| service(host, id, instance))
                 .collect(),
             List::Names | List::Instances => selected
-                .map(|(id, instance)| flat_service(node(host, datacenter), service(id, instance)))
+                .map(|(id, instance)| flat_service(host, id, instance, datacenter))
                 .collect(),
             List::InstancesWithChecks => selected
                 .filter_map(|(id, instance)| self.with_checks(host, id, instance, datacenter))
@@ -284,11 +305,17 @@ impl Query {
         let own = nodes
             .pop()
             .filter(|last| nodes.iter().all(|other| other.address == last.address))?;
-        Some(Host {
+        let mut described = Host {
             meta: own.meta.clone(),
             outside_node: Some(own),
             ..host.clone()
-        })
+        };
+        // This description of the node changes with the instances that carry it.
+        described.indexes.node.modify = self
+            .instances_on(host)
+            .map(|(id, _)| host.indexes.of_instance(id).modify)
+            .fold(host.indexes.node.modify, u64::max);
+        Some(described)
     }
 
     /// What one host adds to the response, as JSON. So a change of one host among thousands

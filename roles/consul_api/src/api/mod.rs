@@ -10,7 +10,7 @@ mod filter;
 mod input;
 mod key_reader;
 mod keys;
-mod objects;
+pub(crate) mod objects;
 mod registration;
 mod reply;
 mod request;

@@ -5,7 +5,14 @@ use hivemind_sections::catalog::{OutsideNode, ServiceEntry};
 use hivemind_sections::{CheckState, Health, HealthStatus};
 use serde_json::{Value, json};
 
-use crate::directory::Host;
+use crate::directory::{Host, Indexes};
+
+/// An object as the catalog has it.
+pub(super) fn indexed(mut object: Value, indexes: Indexes) -> Value {
+    object["CreateIndex"] = indexes.create.into();
+    object["ModifyIndex"] = indexes.modify.into();
+    object
+}
 
 pub(super) fn status_name(status: HealthStatus) -> &'static str {
     match status {
@@ -15,11 +22,11 @@ pub(super) fn status_name(status: HealthStatus) -> &'static str {
     }
 }
 
-pub(super) fn node(host: &Host, datacenter: &str) -> Value {
+pub(crate) fn node(host: &Host, datacenter: &str) -> Value {
     if let Some(node) = &host.outside_node {
         return json!({
             "ID": node.id, "Node": node.name, "Address": node.address, "Datacenter": datacenter, "Meta": node.meta,
-            "CreateIndex": 1, "ModifyIndex": 1, "TaggedAddresses": node.tagged_addresses,
+            "TaggedAddresses": node.tagged_addresses,
         });
     }
     let address = host
@@ -33,12 +40,12 @@ pub(super) fn node(host: &Host, datacenter: &str) -> Value {
     };
     json!({
         "ID": host.id.map(|bytes| SessionId(bytes).to_string()).unwrap_or_default(),
-        "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": host.meta, "CreateIndex": 1, "ModifyIndex": 1,
+        "Node": host.name, "Address": address, "Datacenter": datacenter, "Meta": host.meta,
         "TaggedAddresses": { "lan": address, "wan": address, format!("lan_{family}"): address, format!("wan_{family}"): address },
     })
 }
 
-pub(super) fn service(id: &str, instance: &ServiceEntry) -> Value {
+pub(crate) fn service(id: &str, instance: &ServiceEntry) -> Value {
     let ServiceEntry {
         name,
         port,
@@ -111,7 +118,8 @@ pub(super) fn flat_service(node: Value, service: Value) -> Value {
     of_node.chain(of_service).collect()
 }
 
-pub(super) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
+/// The agent's routes return it like this. Its indexes are constant there, as in Consul.
+pub(crate) fn check(host: &Host, (id, check): (&String, &CheckState)) -> Value {
     let (service, tags) = host
         .instances
         .get(&check.instance)
