@@ -2,6 +2,7 @@
 
 import re
 import shlex
+from base64 import b64decode, b64encode
 from pathlib import Path
 
 from harness.manual import blocks_of, commands_of
@@ -18,6 +19,13 @@ HAPROXY_FRONTEND = """
 frontend web
     bind :8002
     default_backend hivemind_web
+"""
+SHOP_UNIT = """
+[Service]
+Type=oneshot
+EnvironmentFile=/etc/shop.env
+ExecStart=env -0
+StandardOutput=truncate:/run/shop-environment
 """
 
 
@@ -54,6 +62,38 @@ def test_templates_reload_the_units_of_nginx_and_haproxy() -> None:
             reader.sh("eu1", f"hivemind service create web --port {port}")
             for proxy in [8001, 8002]:
                 reader.wait("eu1", f"curl --silent http://127.0.0.1:{proxy}/", f"port {port}")
+
+
+def test_an_environment_file_gives_each_text_unchanged_to_a_unit_and_a_shell() -> None:
+    values = {
+        "ASCII": "".join(map(chr, range(1, 128))),
+        "EMPTY": "",
+        "LINES": "  a\\\nb\r\n# c\n; d\nE=f\n\n ",
+        "SECRET": "pa$$word ${HOME} `id` \"double\" 'single' %h \\n \\",
+        "UNICODE": "pässwörd 密码 🔑 \ufeff\u2028",
+    }
+    with Reader() as reader:
+        reader.cluster("eu1", hosts=["web1"])
+        key = reader.sh("eu1", "hivemind signing-key 2> /dev/null").strip()
+        files = {
+            "/etc/hivemind-commands.toml": f'[commands]\nallow = ["shellcommand={key}"]\n',
+            "/etc/systemd/system/shop.service": SHOP_UNIT,
+            "/etc/hivemind/env.j2": block_with("jinja", "env_quote"),
+            "/etc/hivemind/hosts.d/web.toml": '[[service]]\nname = "web"\nport = 9001\ncheck = ["/bin/true"]\n',
+        }
+        for host in ["eu1", "web1"]:
+            for path, text in files.items():
+                reader.sh(host, f"printf %s {shlex.quote(text)} >> {path}")
+            reader.sh(host, "systemctl enable --now hivemind-commands.socket")
+        for name, value in values.items():
+            reader.sh("eu1", f"echo '{b64encode(value.encode()).decode()}' | base64 -d | hivemind kv set shop/env/{name} -")
+        reader.wait("eu1", """hivemind services --json | jq -e '[.services[].status] == ["passing", "passing"]'""")
+
+        [rollout] = [command.line for command in commands_of(TEMPLATES) if "--rollout" in command.line]
+        reader.sh("eu1", rollout)
+        for printed in ["cat /run/shop-environment", "sh -ac '. /etc/shop.env; env -0'"]:
+            variables = b64decode(reader.sh("web1", f"{printed} | base64")).decode().split("\0")
+            assert {f"{name}={value}" for name, value in values.items()} <= set(variables), printed
 
 
 def test_each_listed_sender_of_syslog_reaches_the_stream() -> None:
