@@ -211,6 +211,12 @@ fn is_match(pattern: &str, words: &[&str]) -> bool {
 
 /// Like [`tip_for`], with all arguments of the CLI.
 pub(crate) fn tip_for_arguments(tool: &Command, arguments: &[OsString]) -> Option<&'static str> {
+    let words = words_of(tool, arguments);
+    tip_for(&Vec::from_iter(words.iter().map(String::as_str)))
+}
+
+/// The arguments from the command on, without the global options.
+pub(crate) fn words_of(tool: &Command, arguments: &[OsString]) -> Vec<String> {
     let mut words = Vec::new();
     let mut rest = arguments
         .iter()
@@ -238,7 +244,7 @@ pub(crate) fn tip_for_arguments(tool: &Command, arguments: &[OsString]) -> Optio
             );
         }
     }
-    tip_for(&words)
+    words.into_iter().map(str::to_owned).collect()
 }
 
 #[cfg(test)]

@@ -98,7 +98,10 @@ pub(crate) fn explain(mut error: Error, arguments: &[OsString]) -> Error {
             .expect_err("the parser returns a help as an error");
     }
     let guessed = || command_tips::tip_for_arguments(&Cli::command(), arguments).map(str::to_owned);
-    if let Some(tip) = lookalike_tip(&error, arguments).or_else(guessed) {
+    if let Some(tip) = lookalike_tip(&error, arguments)
+        .or_else(|| run_tip(&error, arguments))
+        .or_else(guessed)
+    {
         // A similar spelling would mislead: `hooks` for `hosts`.
         error.remove(ContextKind::SuggestedSubcommand);
         error.insert(
@@ -128,6 +131,19 @@ fn lookalike_tip(error: &Error, arguments: &[OsString]) -> Option<String> {
     arguments
         .iter()
         .find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?))
+}
+
+/// Unlike `ssh`, `run` takes its command after `--`, and starts no shell.
+fn run_tip(error: &Error, arguments: &[OsString]) -> Option<String> {
+    let is_word = matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(word)) if !word.starts_with('-'));
+    let is_run = command_tips::words_of(&Cli::command(), arguments)
+        .first()
+        .is_some_and(|word| word == "run");
+    (error.kind() == ErrorKind::UnknownArgument && is_word && is_run).then(|| {
+        "write `-- PROGRAM ARGUMENT…` for a program of the hosts, `-- sh -c '…'` for a shell, or \
+         `--script FILE` for a script of this machine"
+            .to_owned()
+    })
 }
 
 /// Whether the CLI has a command with this name.

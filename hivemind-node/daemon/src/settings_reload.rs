@@ -43,6 +43,13 @@ enum ReloadError {
     },
 }
 
+impl ReloadError {
+    /// The message in one line. The log, problems and the CLI would show a line break as `\n`.
+    fn one_line(&self) -> String {
+        self.to_string().replace('\n', ". ")
+    }
+}
+
 /// The settings that a daemon uses.
 pub(super) struct RunningSettings {
     config: PathBuf,
@@ -130,7 +137,7 @@ impl RunningSettings {
 
     /// What a reload would change.
     pub(super) fn compare(&self) -> Result<Reloaded, String> {
-        Ok(self.changes(&self.load().map_err(|error| error.to_string())?))
+        Ok(self.changes(&self.load().map_err(|error| error.one_line())?))
     }
 
     fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
@@ -220,12 +227,13 @@ impl RunningSettings {
         node: &NodeHandle,
     ) -> Result<Reloaded, String> {
         let new = self.load().map_err(|error| {
+            let error = error.one_line();
             tracing::error!("cannot reload the settings, the old ones stay in effect: {error}");
             let problem = format!(
                 "the daemon would not start again: {error}. Correct the settings, and reload them"
             );
             node.set_problem(ProblemKind::Settings, Some(problem));
-            format!("{error}\nthe daemon keeps its former settings")
+            format!("{error}; the daemon keeps its former settings")
         })?;
         self.reload_publishers(&new.settings, node).await;
         let reloaded = self.changes(&new);

@@ -1,5 +1,7 @@
 """The mistakes of a reader of the quick start."""
 
+import re
+
 from reader import Reader
 
 MISTAKES = """
@@ -32,3 +34,17 @@ eu1$ hivemind init
 def test_each_mistake_gets_a_message_with_its_cause() -> None:
     with Reader(installed=False) as reader:
         reader.type(MISTAKES)
+
+
+def test_a_user_without_access_to_the_socket_learns_that_from_each_watch() -> None:
+    nobody = "setpriv --reuid nobody --regid nogroup --clear-groups hivemind"
+    with Reader() as reader:
+        reader.cluster("eu1")
+        for watch in ["kv watch", "watch members", "events --follow", "logs --follow", "stream watch jobs"]:
+            output = reader.sh("eu1", f"timeout 30 {nobody} {watch} 2>&1 || test $? != 124")
+            assert "sudo" in output and "reconnecting" not in output, output
+        reader.sh("eu1", "hivemind credential create reader --right read > /tmp/credential")
+        output = reader.sh("eu1", f"! {nobody} members --credential-file /tmp/credential 2>&1")
+        assert "sudo" not in output, output
+        [url] = re.findall(r"HIVEMIND_ADDR .*(http://\S+)", output)
+        reader.sh("eu1", f"HIVEMIND_ADDR={url} {nobody} members --credential-file /tmp/credential")

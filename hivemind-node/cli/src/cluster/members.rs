@@ -492,9 +492,8 @@ pub(crate) async fn drain(
         id: None,
         reason: reason.map(ToString::to_string),
     };
-    let result: ActionResult = client
-        .post(&format!("/api/v1/members/{name}/drain"), &body)
-        .await?;
+    let advice = format!("`hivemind service drain {name}`");
+    let result = act_on_host(client, &name, "drain", &body, &advice).await?;
     let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
     warn_of_emptied_names(
         client,
@@ -515,6 +514,37 @@ pub(crate) async fn drain(
         format!(
             "{name} is drained: clients do not get its services until `hivemind resume {name}`\n"
         )
+    })
+}
+
+/// Drains or resumes a host. If only a service has this name, the error names `service_command`.
+async fn act_on_host(
+    client: &ApiClient,
+    name: &str,
+    action: &str,
+    body: &impl Serialize,
+    service_command: &str,
+) -> Result<ActionResult, CliError> {
+    let path = format!("/api/v1/members/{name}/{action}");
+    match client.post(&path, body).await {
+        Err(CliError::Refused(reason)) if is_only_service(client, name).await => {
+            Err(CliError::Refused(format!(
+                "{reason}. {name} is a service: run {service_command} on its host"
+            )))
+        }
+        result => result,
+    }
+}
+
+async fn is_only_service(client: &ApiClient, name: &str) -> bool {
+    if !matches!(find_host(client, name, "local").await, Ok(None)) {
+        return false;
+    }
+    let services: Result<ServiceDetails, _> = fetch_all(client, "/api/v1/services").await;
+    services.is_ok_and(|all| {
+        all.services
+            .iter()
+            .any(|listed| listed.detail.instance.name == name)
     })
 }
 
@@ -542,12 +572,8 @@ pub(crate) async fn resume(
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
     let before = Lookup::run(find_host(client, &name, "linearizable")).await;
-    let result: ActionResult = client
-        .post(
-            &format!("/api/v1/members/{name}/resume"),
-            &ActionBody::default(),
-        )
-        .await?;
+    let advice = format!("`hivemind service resume {name}`");
+    let result = act_on_host(client, &name, "resume", &ActionBody::default(), &advice).await?;
     let before = before.or_note("whether the host was drained", printer);
     let remaining = remaining_drains(client, &name, printer).await;
     printer.result(&result, |_| match before.flatten() {

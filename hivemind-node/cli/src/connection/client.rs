@@ -1,5 +1,6 @@
 //! The kinds of requests that commands send. `hivemind_client` sends and retries them.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,19 +11,21 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
 use hivemind_client::internal::{ApiResponse, NodeClient, RetryPolicy, SendError};
 use hivemind_client::{
-    ApiRequest, EventSource, Limits, MAX_RESPONSE_BYTES, RegionClient, Response, ServerAddress,
-    ServerSentEvent,
+    ApiRequest, ConnectError, EventSource, Limits, MAX_RESPONSE_BYTES, RegionClient, Response,
+    ServerAddress, ServerSentEvent,
 };
 use hivemind_core::wire::region::RegionName;
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::net::UnixStream;
+use tokio::time::sleep;
 
 use super::credential_file::CredentialFile;
 use super::failure::describe;
 use super::json::parse;
-use super::server_address::{ServerArgs, find_address};
+use super::server_address::{ServerArgs, explain, find_address};
 use crate::error::CliError;
 use crate::legacy_names::{decline_former_names, note_former_names};
 use crate::terminal::printer::{Printer, write_stderr};
@@ -37,6 +40,8 @@ const LIMITS: Limits = Limits {
     idle_connections: 0,
 };
 const TIMEOUT: Duration = Duration::from_secs(20);
+/// A daemon that starts sets the mode of its socket within this time after it has created it.
+const SOCKET_SETUP_TIME: Duration = Duration::from_millis(500);
 /// The timeout for a backup, which can have gigabytes.
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_mins(11);
 const DOWNLOAD_LIMITS: Limits = Limits {
@@ -175,6 +180,32 @@ impl ApiClient {
     /// The secret that the next request sends.
     pub(crate) fn secret(&self) -> Option<String> {
         self.credential.as_deref().map(CredentialFile::secret)
+    }
+
+    /// Says why there is no connection to the node, and what to do.
+    pub(super) fn explain(&self, error: &ConnectError) -> String {
+        explain(self.node.address(), error, self.has_credential())
+    }
+
+    /// Fails if this user may not use the node's Unix socket. Unlike an outage, that does not pass.
+    pub(crate) async fn check_socket_permission(&self) -> Result<(), CliError> {
+        let ServerAddress::Socket(path) = self.node.address() else {
+            return Ok(());
+        };
+        let denial = || async {
+            let error = UnixStream::connect(path).await.err()?;
+            (error.kind() == ErrorKind::PermissionDenied).then_some(error)
+        };
+        if denial().await.is_none() {
+            return Ok(());
+        }
+        sleep(SOCKET_SETUP_TIME).await;
+        match denial().await {
+            Some(error) => Err(CliError::Denied(
+                self.explain(&ConnectError::Refused(error)),
+            )),
+            None => Ok(()),
+        }
     }
 
     /// Whether a path has anything. Other errors are left to the request that reads it.
@@ -482,7 +513,7 @@ impl ApiClient {
             .node
             .open(&self.complete(request), self.secret().as_deref(), LIMITS)
             .await;
-        response.map_err(|error| describe(error, self.node.address(), changed_path.as_deref()))
+        response.map_err(|error| describe(error, self, changed_path.as_deref()))
     }
 
     /// Parses the data of an event.
@@ -528,7 +559,7 @@ impl ApiClient {
         }
         response
             .and_then(|response| self.parse_response(&response))
-            .map_err(|error| describe(error, self.node.address(), Some(&path)))
+            .map_err(|error| describe(error, self, Some(&path)))
     }
 
     fn parse_response<T: DeserializeOwned + Send>(
@@ -611,7 +642,7 @@ impl ApiClient {
     }
 
     fn read_error(&self, error: SendError) -> CliError {
-        describe(error, self.node.address(), None)
+        describe(error, self, None)
     }
 
     fn invalid_response(&self, reason: &str) -> CliError {

@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::sleep;
 
-use super::client::{ApiClient, with_parameter};
+use super::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -20,17 +20,22 @@ const RECONNECT_DELAYS: Backoff = Backoff::new(Duration::from_millis(100), Durat
 
 /// Waits before a subscription is opened again, and reports each outage once.
 pub(crate) struct Reconnection<'a> {
+    client: &'a ApiClient,
     printer: &'a Printer,
     delays: Backoff,
     is_reported: bool,
+    /// Whether a stream has ended since the last one that worked.
+    has_ended: bool,
 }
 
 impl<'a> Reconnection<'a> {
-    pub(crate) fn new(printer: &'a Printer, delays: Backoff) -> Self {
+    pub(crate) fn new(client: &'a ApiClient, printer: &'a Printer, delays: Backoff) -> Self {
         Reconnection {
+            client,
             printer,
             delays,
             is_reported: false,
+            has_ended: false,
         }
     }
 
@@ -38,15 +43,33 @@ impl<'a> Reconnection<'a> {
     pub(crate) fn connected(&mut self) {
         self.delays.reset();
         self.is_reported = false;
+        self.has_ended = false;
     }
 
-    /// Waits after an attempt that failed for this reason.
-    pub(crate) async fn wait(&mut self, reason: &str) {
+    /// Waits after an attempt that failed for this reason. Fails if waiting cannot help.
+    pub(crate) async fn wait(&mut self, reason: &str) -> Result<(), CliError> {
+        self.client.check_socket_permission().await?;
         if !std::mem::replace(&mut self.is_reported, true) {
             self.printer.note(&format!("{reason}; reconnecting"));
         }
         sleep(self.delays.next_delay()).await;
+        Ok(())
     }
+
+    /// Waits after a stream has ended. The node also ends a stream whose client has lost a
+    /// permission, so only the next attempt shows whether this is an outage.
+    pub(crate) async fn wait_after_end(&mut self) -> Result<(), CliError> {
+        if std::mem::replace(&mut self.has_ended, true) {
+            return self.wait(&connection_lost(self.client)).await;
+        }
+        sleep(self.delays.next_delay()).await;
+        Ok(())
+    }
+}
+
+/// The message for a stream that has ended without a reason.
+pub(crate) fn connection_lost(client: &ApiClient) -> String {
+    format!("{client}: connection lost")
 }
 
 /// Treats a lost response as an outage. Only for reads, and for the requests of a worker: their
@@ -60,6 +83,7 @@ pub(crate) fn as_outage(error: CliError) -> CliError {
 
 /// Sends a request until the node responds, and reports [an outage](as_outage) once.
 pub(crate) async fn until_answered<T>(
+    client: &ApiClient,
     printer: &Printer,
     delays: Backoff,
     request: impl AsyncFn() -> Result<T, CliError>,
@@ -67,10 +91,11 @@ pub(crate) async fn until_answered<T>(
     let is_reported = Cell::new(false);
     let attempt = || async {
         let result = request().await.map_err(as_outage);
-        if let Err(CliError::NoAnswer(reason)) = &result
-            && !is_reported.replace(true)
-        {
-            printer.note(&format!("{reason}; reconnecting"));
+        if let Err(CliError::NoAnswer(reason)) = &result {
+            client.check_socket_permission().await?;
+            if !is_reported.replace(true) {
+                printer.note(&format!("{reason}; reconnecting"));
+            }
         }
         result
     };
@@ -83,28 +108,12 @@ pub(crate) async fn until_answered<T>(
 /// Waits until the node can serve records. It may start at the same time as this command.
 pub(crate) async fn wait_for_node(client: &ApiClient, printer: &Printer) {
     // A refusal is a response too. The command may not need the permission for this request.
-    let _ = until_answered(printer, RECONNECT_DELAYS, async || {
+    let _ = until_answered(client, printer, RECONNECT_DELAYS, async || {
         client
             .get::<IgnoredAny>("/api/v1/streams?consistency=local")
             .await
     })
     .await;
-}
-
-/// Opens a stream of keys. If no voter responds, the node may have a cache of the table.
-pub(crate) async fn stream_keys(
-    client: &ApiClient,
-    path: &str,
-    after: Option<&str>,
-) -> Result<EventSource, CliError> {
-    match client.stream_if_online(path, after).await {
-        Err(CliError::NoAnswer(_)) => {
-            client
-                .stream(&with_parameter(path, "consistency=local"), after)
-                .await
-        }
-        opened => opened,
-    }
 }
 
 /// The data of the event `lost`: the list of keys continues after a salvage.
@@ -122,13 +131,13 @@ pub(crate) async fn follow(
     mut open: impl AsyncFnMut(&mut Option<String>) -> Result<EventSource, CliError>,
     mut handle: impl FnMut(&ServerSentEvent) -> Result<ControlFlow<()>, CliError>,
 ) -> Result<(), CliError> {
-    let mut reconnection = Reconnection::new(printer, RECONNECT_DELAYS);
+    let mut reconnection = Reconnection::new(client, printer, RECONNECT_DELAYS);
     let receive = async {
         loop {
             let mut stream = match open(&mut after).await {
                 Ok(stream) => stream,
                 Err(CliError::NoAnswer(reason)) => {
-                    reconnection.wait(&reason).await;
+                    reconnection.wait(&reason).await?;
                     continue;
                 }
                 Err(error) => return Err(error),
@@ -144,9 +153,7 @@ pub(crate) async fn follow(
                 after = Some(event.id);
                 reconnection.connected();
             }
-            reconnection
-                .wait(&format!("{client}: connection lost"))
-                .await;
+            reconnection.wait_after_end().await?;
         }
     };
     tokio::select! {

@@ -133,7 +133,11 @@ impl From<AddressError> for CliError {
 }
 
 /// Says why there is no connection, and what to do.
-pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError {
+pub(super) fn explain(
+    address: &ServerAddress,
+    error: &ConnectError,
+    has_credential: bool,
+) -> String {
     let advice = match (error, address) {
         (ConnectError::Refused(error), _)
             if rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::MFILE) =>
@@ -146,7 +150,13 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
         (ConnectError::Refused(error), ServerAddress::Socket(_))
             if error.kind() == std::io::ErrorKind::PermissionDenied =>
         {
-            "only root, the daemon's user and the group of the socket may use it; try again with sudo"
+            if has_credential {
+                "only root, the daemon's user and the group of the socket may use it; to use your \
+                 credential, set HIVEMIND_ADDR to the node's URL, such as http://127.0.0.1:6553"
+            } else {
+                "only root, the daemon's user and the group of the socket may use it; try again \
+                 with sudo, or set HIVEMIND_ADDR and HIVEMIND_CREDENTIAL_FILE"
+            }
         }
         (ConnectError::Refused(_), ServerAddress::Socket(_) | ServerAddress::Http(_)) => {
             "check with `hivemind doctor` that the daemon is running, and that it listens there"
@@ -159,13 +169,13 @@ pub(crate) fn explain(address: &ServerAddress, error: &ConnectError) -> CliError
         }
         (ConnectError::Tls(error), _) => tls_advice(error),
     };
-    CliError::NoAnswer(match error {
+    match error {
         ConnectError::Refused(error) => format!("cannot connect to {address}: {error}; {advice}"),
         ConnectError::UntrustedServer(reason) => {
             format!("did not send the credential to {address}: {reason}; {advice}")
         }
         ConnectError::Tls(_) => format!("{address}: {error}; {advice}"),
-    })
+    }
 }
 
 /// Loads the CA certificates from the file in the arguments or the environment, or from the data

@@ -278,6 +278,7 @@ impl Log<'_> {
                 Ok((entries, next))
             };
             match until_answered(
+                self.client,
                 self.printer,
                 Backoff::new(RETRY_DELAY, RETRY_DELAY),
                 next_page,

@@ -44,6 +44,14 @@ pub(super) fn of_script(file: &Path, arguments: &[String]) -> Result<Vec<String>
         .collect())
 }
 
+/// An argument that only a shell would understand. `;` is missing, because `find -exec` needs it.
+pub(super) fn shell_operator(command: &[String]) -> Option<&String> {
+    const OPERATORS: [&str; 7] = ["&&", "||", "|", ">", ">>", "<", "2>&1"];
+    command
+        .iter()
+        .find(|word| OPERATORS.contains(&word.as_str()))
+}
+
 /// The name and the arguments of the script, if a command runs one.
 fn script_of(command: &[String]) -> Option<(&String, &[String])> {
     let (launcher, [name, _text, _interpreter, _option, arguments @ ..]) =

@@ -198,6 +198,14 @@ pub(crate) async fn run(
     if let Some(file) = &args.script {
         spec.arguments = command_line::of_script(file, &args.command)?;
     }
+    if args.script.is_none()
+        && args.method.as_str() == SHELL_COMMAND
+        && let Some(operator) = command_line::shell_operator(&args.command)
+    {
+        printer.note(&format!(
+            "warning: the program gets `{operator}` as an argument; for a shell, write `-- sh -c '…'`, or use --script"
+        ));
+    }
     if let Some(bytes) = args.max_memory.filter(|bytes| *bytes < MIN_USEFUL_MEMORY) {
         printer.note(&format!(
             "warning: hardly any program starts with --max-memory of {}; add a unit: 512M",

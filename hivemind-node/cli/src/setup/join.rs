@@ -99,10 +99,21 @@ pub(crate) async fn join(
         }
         _ => error.into(),
     })?;
-    printer.note(&format!(
-        "the cluster admitted {}; it becomes a member when the daemon starts",
-        new_node.settings().name
-    ));
+    let NodeSettings {
+        name,
+        voter,
+        behind_nat,
+        ..
+    } = new_node.settings();
+    // Neither the token nor the response says whether the token is one for voters.
+    printer.note(&if *voter || *behind_nat || contacts.token.is_ephemeral() {
+        format!("the cluster admitted {name}; it becomes a member when the daemon starts")
+    } else {
+        format!(
+            "the cluster admitted {name}; without --voter, it becomes a non-voter when the daemon \
+             starts. If the token is for voters, `voter = true` in node.toml changes that"
+        )
+    });
     new_node.write_settings().await?;
     new_node.start(args.node.foreground, printer).await
 }

@@ -498,8 +498,21 @@ fn process_of(
 /// Finds the program like a shell.
 fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
     let name = spec.arguments.first().map_or("", String::as_str);
+    let missing = || {
+        let hint = if name.contains(' ') {
+            "no shell splits the command, so write `-- sh -c '…'` to get one"
+        } else {
+            "`--script FILE` sends a script of your machine, and `-- sh -c '…'` starts a shell"
+        };
+        format!("this host has no program `{name}`; {hint}")
+    };
     if name.contains('/') {
-        return Ok(folder.join(name));
+        let program = folder.join(name);
+        return match program.try_exists() {
+            Ok(false) => Err(missing()),
+            // Starting it reports what else is wrong.
+            Ok(true) | Err(_) => Ok(program),
+        };
     }
     let path = spec
         .environment
@@ -509,14 +522,7 @@ fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
     path.split(':')
         .map(|directory| folder.join(directory).join(name))
         .find(|program| program.is_file())
-        .ok_or_else(|| {
-            let hint = if name.contains(' ') {
-                "; no shell splits the command, so write `-- sh -c '…'` to get one"
-            } else {
-                ""
-            };
-            format!("this host has no program `{name}`{hint}")
-        })
+        .ok_or_else(missing)
 }
 
 fn result_of(

@@ -195,7 +195,7 @@ pub enum FileProblem {
     DuplicateService { name: String, port: u16 },
     /// The health check of a service is not a supported URL.
     #[error(
-        "`{url}` is not a health check; write it like \"/health\", \"http://127.0.0.1:8080/health\", \"grpc://127.0.0.1:9000/SERVICE\" or \"tcp://127.0.0.1:5432\""
+        "`{url}` is not a health check; write it like \"/health\", \"http://127.0.0.1:8080/health\", \"grpc://127.0.0.1:9000/SERVICE\" or \"tcp://127.0.0.1:5432\". In a host file, a command is an array: `check = [\"/usr/bin/pg_isready\", \"-p\", \"5432\"]`"
     )]
     InvalidCheck { url: String },
     /// The health check is not a command.

@@ -2,6 +2,7 @@
 
 mod bulk_deletion;
 mod key_names;
+mod key_stream;
 mod protection;
 mod purge;
 mod transaction;
@@ -11,7 +12,7 @@ mod versions;
 
 use std::io::Read as _;
 use std::ops::ControlFlow;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Subcommand;
@@ -29,11 +30,12 @@ use serde_json::json;
 
 pub(crate) use self::key_names::restore_key;
 use self::key_names::with_written_key;
+pub(crate) use self::key_stream::KeyStream;
 use self::protection::note_left_out;
 pub(crate) use self::protection::{is_in_path, listed};
 use super::record_output::{print_received, record_line, value_text};
 use crate::connection::client::ApiClient;
-use crate::connection::event_follower::{follow, stream_keys};
+use crate::connection::event_follower::follow;
 use crate::ensure::EnsureArgs;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, json_text, shortened};
@@ -283,6 +285,14 @@ pub(crate) async fn run(
     }
 }
 
+/// Whether a value is written like a file for Consul's CLI or curl, and not like `@daily`.
+fn seems_file_reference(value: &str) -> bool {
+    value.strip_prefix('@').is_some_and(|name| {
+        let has_form_of_path = name.contains(['/', '.']) && !name.contains(char::is_whitespace);
+        has_form_of_path || name == "-" || Path::new(name).is_file()
+    })
+}
+
 /// A key-value table.
 pub(crate) struct Table {
     client: ApiClient,
@@ -319,6 +329,12 @@ impl Table {
             .write(path.put(), body, expected)
             .await
             .map_err(|error| with_written_key(error, key))?;
+        if seems_file_reference(value) {
+            printer.note(
+                "warning: the value is this text, with its @; for the content of a file, run \
+                 `hivemind kv set KEY - < FILE`",
+            );
+        }
         printer.result(&written, |written| {
             format!("set {key}, revision {}\n", written.revision)
         })
@@ -493,18 +509,8 @@ impl Table {
     async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
         let path =
             routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await);
-        if let Ok(first) = self
-            .client
-            .get::<Permitted<KeyEntries>>(
-                &path.clone().with("limit", 1).with("consistency", "local"),
-            )
-            .await
-        {
-            note_left_out(first.left_out.as_ref(), printer);
-        }
-        let open = async |after: &mut Option<String>| {
-            stream_keys(&self.client, &path, after.as_deref()).await
-        };
+        let mut keys = KeyStream::new(&self.client, &path, true);
+        let open = async |after: &mut Option<String>| keys.open(after.as_deref(), printer).await;
         let print =
             |event: &ServerSentEvent| self.print_event(event, printer).map(ControlFlow::Continue);
         follow(&self.client, printer, None, open, print).await

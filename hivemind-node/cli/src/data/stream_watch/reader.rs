@@ -78,8 +78,10 @@ impl<'a> Reader<'a> {
             // Results travel in their own requests. If taking overtook them, the subject would
             // still be blocked, and the consumer would track all its later records as pending.
             self.wait().await?;
-            let records =
-                until_answered(self.printer, RETRY_DELAYS, async || self.take(max).await).await?;
+            let records = until_answered(self.client, self.printer, RETRY_DELAYS, async || {
+                self.take(max).await
+            })
+            .await?;
             if !records.is_empty() {
                 return Ok(records);
             }
@@ -100,10 +102,11 @@ impl<'a> Reader<'a> {
         let body = self.fetch_body(0);
         loop {
             let start = Instant::now();
-            let answer: Fetched = until_answered(self.printer, RETRY_DELAYS, async || {
-                self.client.post(&path, &body).await
-            })
-            .await?;
+            let answer: Fetched =
+                until_answered(self.client, self.printer, RETRY_DELAYS, async || {
+                    self.client.post(&path, &body).await
+                })
+                .await?;
             self.note_gap(answer.gap);
             // Taking is a write of the region, so an idle reader does not try it after each wait.
             if start.elapsed() < WAIT {

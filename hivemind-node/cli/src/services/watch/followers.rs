@@ -1,7 +1,6 @@
 //! Keeps current caches of sources, across restarts of the node.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +15,8 @@ use super::args::WatchArgs;
 use super::own_host::OwnHost;
 use super::source::{Change, Item, Items, Source};
 use crate::connection::client::{ApiClient, with_parameter};
-use crate::connection::event_follower::{LostEvent, Reconnection, stream_keys};
+use crate::connection::event_follower::{LostEvent, Reconnection, connection_lost};
+use crate::data::kv::KeyStream;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -105,6 +105,9 @@ impl Followers {
     }
 }
 
+/// The node has ended an event stream, or the connection is lost.
+struct StreamEnd;
+
 struct Follower {
     shared: Arc<Shared>,
     source: Source,
@@ -121,17 +124,31 @@ impl Follower {
         let path = self
             .source
             .path(!args.templates.is_empty() || args.exec.is_some());
-        let mut reconnection = Reconnection::new(&printer, RECONNECT_DELAYS);
+        let client = &self.shared.client;
+        let mut reconnection = Reconnection::new(client, &printer, RECONNECT_DELAYS);
+        let mut keys = KeyStream::new(client, &path, matches!(self.source, Source::Keys(_)));
+        let mut may_reopen = true;
         loop {
-            let secret = self.shared.client.secret();
-            let Err(error) = match &self.source {
+            let secret = client.secret();
+            let ended = match &self.source {
                 Source::OwnHost => self.poll_own_host(&mut reconnection).await,
-                source if source.has_events() => self.receive(&path, &mut reconnection).await,
+                source if source.has_events() => {
+                    self.receive(&path, &mut keys, &mut reconnection).await
+                }
                 _ => self.poll(&path, &mut reconnection).await,
             };
+            let waited = match ended {
+                // Only the next request shows whether a missing permission has ended the stream.
+                Ok(StreamEnd) if !args.once || std::mem::take(&mut may_reopen) => {
+                    reconnection.wait_after_end().await
+                }
+                Ok(StreamEnd) => Err(CliError::NoAnswer(connection_lost(client))),
+                Err(CliError::NoAnswer(reason)) if !args.once => reconnection.wait(&reason).await,
+                Err(error) => client.check_socket_permission().await.and(Err(error)),
+            };
+            let Err(error) = waited else { continue };
             let has_worked = self.shared.lists.borrow().contains_key(&self.source);
             match error {
-                CliError::NoAnswer(reason) if !args.once => reconnection.wait(&reason).await,
                 CliError::Refused(reason) | CliError::Denied(reason)
                     if has_worked && secret.is_some() && !args.once =>
                 {
@@ -160,7 +177,7 @@ impl Follower {
     async fn poll_own_host(
         &self,
         reconnection: &mut Reconnection<'_>,
-    ) -> Result<Infallible, CliError> {
+    ) -> Result<StreamEnd, CliError> {
         loop {
             if let Some(host) = OwnHost::fetch(&self.shared.client).await? {
                 self.replace(Items::from([(String::new(), Item::of(&host))]));
@@ -176,7 +193,7 @@ impl Follower {
         &self,
         path: &str,
         reconnection: &mut Reconnection<'_>,
-    ) -> Result<Infallible, CliError> {
+    ) -> Result<StreamEnd, CliError> {
         let client = &self.shared.client;
         let mut revision = 0;
         loop {
@@ -204,16 +221,17 @@ impl Follower {
         });
     }
 
-    /// Applies the events of one stream until the connection is lost. Its first list replaces the
+    /// Applies the events of one stream until it ends. Its first list replaces the
     /// current one as soon as it is complete.
     async fn receive(
         &self,
         path: &str,
+        keys: &mut KeyStream<'_>,
         reconnection: &mut Reconnection<'_>,
-    ) -> Result<Infallible, CliError> {
+    ) -> Result<StreamEnd, CliError> {
         let client = &self.shared.client;
         let mut stream = match self.source {
-            Source::Keys(_) | Source::Key(_) => stream_keys(client, path, None).await?,
+            Source::Keys(_) | Source::Key(_) => keys.open(None, &Printer::new(false)).await?,
             Source::Service(_) => match client.stream(path, None).await {
                 // Older nodes send only all services.
                 Err(CliError::Refused(_)) => {
@@ -223,7 +241,6 @@ impl Follower {
             },
             _ => client.stream(path, None).await?,
         };
-        reconnection.connected();
         let mut incomplete = Some(Items::new());
         while let Some(event) = stream.next().await {
             if event.name == self.source.item_name() || event.name == "removed" {
@@ -257,9 +274,10 @@ impl Follower {
                     self.source.check_empty(&Printer::new(false))?;
                 }
                 self.replace(items);
+                reconnection.connected();
             }
         }
-        Err(CliError::NoAnswer(format!("{client}: connection lost")))
+        Ok(StreamEnd)
     }
 }
 

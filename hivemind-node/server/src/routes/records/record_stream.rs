@@ -10,8 +10,10 @@ use hivemind_client::internal::{Query, Requests as _};
 use hivemind_client::{
     ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor,
 };
+use hivemind_core::ids::Digest256;
 use hivemind_core::regions::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
+use hivemind_core::wire::grants::Grants;
 use hivemind_runtime::NodeHandle;
 use serde_json::json;
 use tokio::time::sleep;
@@ -115,9 +117,14 @@ async fn start(
 ) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
+    let credential = request.credential.as_ref().map(|known| known.hash);
+    let grants = ReaderGrants::new(&request.app.handle, credential);
     // Responds to invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
+    if let Some(keys) = keys {
+        check_list(&region, &selection, &keys.prefix).await?;
+    }
     let needs_list = keys.is_some() && from == ReadStart::Newest;
     let client = region.client.clone();
     let handle = request.app.handle.clone();
@@ -136,6 +143,7 @@ async fn start(
             handle,
             reads,
             cursor,
+            grants,
             is_table: prefix.is_some(),
             unsynced: None,
             is_stale: false,
@@ -145,6 +153,78 @@ async fn start(
     Ok(response::with_view_headers(&request.app, &view, response))
 }
 
+/// Refuses a client that may not list the keys in a protected directory. A query for changes only
+/// omits them, and after the response has begun, it can no longer have a status.
+async fn check_list(
+    region: &RegionAccess<'_>,
+    selection: &Selection,
+    prefix: &str,
+) -> Result<(), ApiError> {
+    if !prefix.contains('/') {
+        return Ok(());
+    }
+    let list = Query::Newest {
+        stream: selection.stream.clone(),
+        filter: selection.filter.clone(),
+        prefix: prefix.to_owned(),
+        after: None,
+        limit: 1,
+    };
+    match region.page(&list, region.consistency()).await {
+        Err(error) if error.kind == ApiErrorKind::Forbidden => Err(error),
+        // The stream waits until other errors pass.
+        _ => Ok(()),
+    }
+}
+
+/// The grants with which a stream is read.
+struct ReaderGrants {
+    /// The hash of the reader's secret. `None`: it has the grants of this node.
+    credential: Option<Digest256>,
+    /// `None` while the cluster enforces no grants.
+    last: Option<Grants>,
+}
+
+impl ReaderGrants {
+    fn new(node: &NodeHandle, credential: Option<Digest256>) -> Self {
+        let mut grants = ReaderGrants {
+            credential,
+            last: None,
+        };
+        grants.last = grants.current(node);
+        grants
+    }
+
+    fn current(&self, node: &NodeHandle) -> Option<Grants> {
+        let view = node.view()?;
+        let state = &view.cluster_state;
+        if !state.are_grants_on() {
+            return None;
+        }
+        let grants = match &self.credential {
+            Some(hash) => state
+                .credential_table()
+                .find(hash, node.wall_time())
+                .map(|(known, _)| known.credential.grants.clone()),
+            None => state.member(view.node).map(|own| own.grants.clone()),
+        };
+        Some(grants.unwrap_or_default())
+    }
+
+    /// Whether the reader has lost a grant since the last call.
+    fn have_narrowed(&mut self, node: &NodeHandle) -> bool {
+        let current = self.current(node);
+        let former = std::mem::replace(&mut self.last, current);
+        match (former, &self.last) {
+            (_, None) => false,
+            (None, Some(_)) => true,
+            (Some(former), Some(current)) => former
+                .iter()
+                .any(|grant| current.iter().all(|kept| kept != grant)),
+        }
+    }
+}
+
 /// Writes the records of one stream.
 struct Follower {
     writer: EventStreamWriter,
@@ -152,6 +232,7 @@ struct Follower {
     handle: NodeHandle,
     reads: Arc<RecordReads>,
     cursor: WatchCursor,
+    grants: ReaderGrants,
     /// Whether the client gets all keys after a gap.
     is_table: bool,
     /// The number of records since the start of a list, until the event `synced`.
@@ -232,6 +313,8 @@ impl Follower {
         let last_contact = self.handle.wall_time();
         loop {
             let error = match self.read(is_behind).await? {
+                // The region may now omit changes, and the client would wait for them in vain.
+                Ok(_) if self.grants.have_narrowed(&self.handle) => return Ok(None),
                 Ok(answer) => {
                     self.report_age(answer.stale_since, position).await?;
                     return Ok(Some(answer));
