@@ -112,8 +112,7 @@ impl Drop for Waiter {
                 wanted: self.wanted.clone(),
                 waiter: self.id,
             };
-            // Not supervised: it ends with its query. If that fails, the position ends
-            // automatically.
+            // Not supervised: it ends with its query. If that fails, the position expires.
             runtime.spawn(async move { client.read(leave, Consistency::Stale).await });
         }
     }

@@ -331,8 +331,9 @@ async fn attempt(
         Some(QueueStatus::Ready | QueueStatus::NotQueued) => {}
     }
 
-    // A cancelled request could leave the lock taken for its TTL. Not supervised: it ends with its
-    // request. If the caller is gone by then, the dropped lock releases itself.
+    // A cancelled request could leave the lock taken for its TTL. If the caller is gone when the
+    // request ends, the dropped lock releases itself.
+    // Not supervised: it ends with its request.
     let lock = tokio::spawn(take(contender.clone()))
         .await
         .unwrap_or(Err(ClientError::OutcomeUnknown))?;

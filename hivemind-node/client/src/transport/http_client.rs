@@ -14,9 +14,11 @@ use thiserror::Error;
 use super::endpoint::Endpoint;
 use super::node_choice::NodeChoice;
 use super::node_client::{self, ApiResponse};
-use super::restart_wait::RESTART_WAIT;
 use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
 use crate::{Access, ClientError, RegionClient};
+
+/// How long a request waits for a daemon that restarts. After a crash, systemd starts it in 5 s.
+const RESTART_WAIT: Duration = Duration::from_secs(10);
 
 /// How an [`HttpClient`] reaches the cluster.
 ///

@@ -10,9 +10,6 @@ use crate::renewals::DEFAULT_TTL;
 use crate::request::ApiRequest;
 use crate::{Access, ClientError, RETRY_DELAY, RegionClient};
 
-/// The default limit. After a crash, systemd starts the daemon again in 5 s.
-pub(super) const RESTART_WAIT: Duration = Duration::from_secs(10);
-
 impl HttpClient {
     /// For a request that needs a lock. After an outage, it should either succeed or find that lock
     /// lost.
