@@ -1,6 +1,5 @@
 //! The kinds of requests that commands send. `hivemind_client` sends and retries them.
 
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,9 +16,10 @@ use hivemind_client::{
 use hivemind_core::wire::region::RegionName;
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use ring::rand::{SecureRandom as _, SystemRandom};
+use rustix::fs::{Access, AtFlags, CWD, accessat};
+use rustix::io::Errno;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::net::UnixStream;
 use tokio::time::sleep;
 
 use super::credential_file::CredentialFile;
@@ -182,30 +182,27 @@ impl ApiClient {
         self.credential.as_deref().map(CredentialFile::secret)
     }
 
-    /// Says why there is no connection to the node, and what to do.
-    pub(super) fn explain(&self, error: &ConnectError) -> String {
-        explain(self.node.address(), error, self.has_credential())
-    }
-
     /// Fails if this user may not use the node's Unix socket. Unlike an outage, that does not pass.
     pub(crate) async fn check_socket_permission(&self) -> Result<(), CliError> {
-        let ServerAddress::Socket(path) = self.node.address() else {
+        let address = self.node.address();
+        let ServerAddress::Socket(path) = address else {
             return Ok(());
         };
-        let denial = || async {
-            let error = UnixStream::connect(path).await.err()?;
-            (error.kind() == ErrorKind::PermissionDenied).then_some(error)
-        };
-        if denial().await.is_none() {
+        let is_denied =
+            || accessat(CWD, path, Access::WRITE_OK, AtFlags::EACCESS) == Err(Errno::ACCESS);
+        if !is_denied() {
             return Ok(());
         }
         sleep(SOCKET_SETUP_TIME).await;
-        match denial().await {
-            Some(error) => Err(CliError::Denied(
-                self.explain(&ConnectError::Refused(error)),
-            )),
-            None => Ok(()),
+        if !is_denied() {
+            return Ok(());
         }
+        let error = ConnectError::Refused(Errno::ACCESS.into());
+        Err(CliError::Denied(explain(
+            address,
+            &error,
+            self.has_credential(),
+        )))
     }
 
     /// Whether a path has anything. Other errors are left to the request that reads it.
@@ -513,7 +510,7 @@ impl ApiClient {
             .node
             .open(&self.complete(request), self.secret().as_deref(), LIMITS)
             .await;
-        response.map_err(|error| describe(error, self, changed_path.as_deref()))
+        response.map_err(|error| self.error(error, changed_path.as_deref()))
     }
 
     /// Parses the data of an event.
@@ -559,7 +556,7 @@ impl ApiClient {
         }
         response
             .and_then(|response| self.parse_response(&response))
-            .map_err(|error| describe(error, self, Some(&path)))
+            .map_err(|error| self.error(error, Some(&path)))
     }
 
     fn parse_response<T: DeserializeOwned + Send>(
@@ -642,7 +639,16 @@ impl ApiClient {
     }
 
     fn read_error(&self, error: SendError) -> CliError {
-        describe(error, self, None)
+        self.error(error, None)
+    }
+
+    fn error(&self, error: SendError, changed_path: Option<&str>) -> CliError {
+        describe(
+            error,
+            self.node.address(),
+            self.has_credential(),
+            changed_path,
+        )
     }
 
     fn invalid_response(&self, reason: &str) -> CliError {

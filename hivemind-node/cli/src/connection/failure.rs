@@ -1,16 +1,21 @@
 //! Turns the failure of a request into a message and an exit status.
 
 use hivemind_api::model::ApiErrorBody;
-use hivemind_client::ExchangeError;
 use hivemind_client::internal::{AttemptError as _, SendError, Verdict};
+use hivemind_client::{ExchangeError, ServerAddress};
 use hivemind_core::printable::Printable;
 
-use super::client::ApiClient;
+use super::server_address::explain;
 use crate::error::CliError;
 
 /// The error of a request to this node. `changed_path` is the path of the request, or `None` if it
 /// only reads.
-pub(super) fn describe(error: SendError, node: &ApiClient, changed_path: Option<&str>) -> CliError {
+pub(super) fn describe(
+    error: SendError,
+    node: &ServerAddress,
+    has_credential: bool,
+    changed_path: Option<&str>,
+) -> CliError {
     let verdict = error.verdict();
     let reason = match error {
         SendError::Problem(problem) => {
@@ -22,7 +27,7 @@ pub(super) fn describe(error: SendError, node: &ApiClient, changed_path: Option<
             return CliError::Usage(error.to_string());
         }
         SendError::Exchange(ExchangeError::Connect(error)) => {
-            return CliError::NoAnswer(node.explain(&error));
+            return CliError::NoAnswer(explain(node, &error, has_credential));
         }
         SendError::Exchange(error) => error.to_string(),
         SendError::Unreadable { status, reason } if status.is_success() => {
