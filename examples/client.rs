@@ -1,4 +1,4 @@
-//! Uses keys, a lock, a stream and a service over HTTP: `client ENDPOINT...`. It reads the file `credential`.
+//! Uses keys, a lock and a stream over HTTP: `client ENDPOINT...`. It reads the file `credential`.
 
 use hivemind_client::{HttpClient, HttpSettings};
 
@@ -29,7 +29,7 @@ async fn main() -> Result<(), Error> {
     let lock = hive.lock("import").await?;
     hive.append(
         "orders",
-        "eu.created",
+        "order.1001",
         format!("imported under the token {}", lock.token()),
     )
     .await?;
@@ -40,14 +40,10 @@ async fn main() -> Result<(), Error> {
         .await?;
     lock.release().await?;
 
-    let registration = hive
-        .register("shipping", "shipping-1", "http://10.0.0.7:8080")
-        .await?;
     let worker = hive.consume_until("orders", "shipping", tokio::signal::ctrl_c(), async |job| {
         println!("{} {:?}", job.record.subject, job.record.body);
         Ok::<(), Error>(())
     });
     worker.await?;
-    registration.end().await?;
     Ok(())
 }

@@ -48,7 +48,11 @@ def test_the_python_examples_work_with_the_package_from_a_git_url(site, shop):
     type_in(shop, f'pip() {{ {sys.executable} -m pip "$@" --no-deps --target lib; }}', INSTALL)
     assert (shop / "lib/hivemind_client/py.typed").exists()
     for step in steps_of(CLIENTS):
-        if isinstance(step, File):
+        if isinstance(step, File) and step.path.endswith(".toml"):
+            host_file = shop / Path(step.path).name
+            host_file.write_text(step.text)
+            site.tool("check", host_file, "--host", step.machine)
+        elif isinstance(step, File):
             # These daemons do not have the default port.
             (shop / step.path).write_text(step.text.replace("Client(", f"Client({site.endpoints}, "))
     for name, python in PYTHONS.items():
