@@ -97,9 +97,6 @@ class Machines(Reader):
     def set_up(self) -> None:
         for name in self.layout.hosts:
             self.callback(self._save_logs, self.boot(name))
-            # The machines of all drills share a kernel, which counts the processes of a user id together. That would fail script checks.
-            uid = random.randrange(10_000, 60_000)
-            self.machines[name].sh(f"usermod --uid {uid} hivemind; chown -R hivemind /etc/hivemind /var/lib/hivemind")
         first, *others = self.layout.hosts
         self.sh(first, f"hivemind init {ROLES} {DNS}")
         self.wait_for_daemon(first)

@@ -36,6 +36,16 @@ def test_each_mistake_gets_a_message_with_its_cause() -> None:
         reader.type(MISTAKES)
 
 
+def test_a_script_check_from_before_init_runs_as_the_user_of_the_daemon() -> None:
+    host_file = '[[service]]\nname = "db"\nport = 5432\ncheck = ["/bin/sh", "-c", "test $(id -run) = hivemind"]'
+    with Reader() as reader:
+        reader.sh("eu1", f"cat > /etc/hivemind/hosts.d/db.toml <<'END'\n{host_file}\nEND")
+        output = reader.sh("eu1", "hivemind init --roles host,observer 2>&1")
+        reader.wait_for_daemon("eu1")
+        output += reader.sh("eu1", "hivemind timeline")
+        assert "not permitted" not in output, output
+
+
 def test_a_user_without_access_to_the_socket_learns_that_from_each_watch() -> None:
     nobody = "setpriv --reuid nobody --regid nogroup --clear-groups hivemind"
     with Reader() as reader:

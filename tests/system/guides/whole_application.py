@@ -17,8 +17,6 @@ PAGE = "docs/guides/django.md"
 MACHINES = ["eu1", "eu2", "eu3"]
 UNITS = ["shop@8001", "shop@8002", "shop-worker"]
 ADD_REPOSITORY = "echo 'deb [trusted=yes] file:/run/shared/apt ./' >> /etc/apt/sources.list; apt-get update"
-#: The machines share a kernel, which counts the processes of a user id together. With one id, they would exceed a script check's limit.
-FIRST_USER_ID = 5001
 #: An address on the allow list of the example.
 OFFICE = "198.51.100.7"
 #: Unlike the guide's migration, this one would succeed twice, and is slow enough for two hosts to overlap.
@@ -39,8 +37,7 @@ class Shop:
     def __init__(self, reader: Reader) -> None:
         self.reader = reader
         shutil.copytree("target/django-repository", reader.shared / "apt")
-        for user_id, name in enumerate(MACHINES, FIRST_USER_ID):
-            reader.sh(name, f"usermod --uid {user_id} hivemind")
+        for name in MACHINES:
             reader.sh(name, ADD_REPOSITORY)
         remove_nginx(reader, *MACHINES)
         reader.sh("eu1", "git config --global user.name Ann; git config --global user.email ann@example.org")

@@ -109,8 +109,9 @@ impl InstalledService {
         let user = Uid::from_raw(self.user);
         let group = Gid::from_raw(self.group);
         set_thread_groups(&[group])?;
-        set_thread_res_gid(None::<Gid>, Some(group), None::<Gid>)?;
-        set_thread_res_uid(None::<Uid>, Some(user), None::<Uid>)?;
+        // Script checks inherit the real ids. The saved id of root keeps the permitted capabilities.
+        set_thread_res_gid(Some(group), Some(group), None::<Gid>)?;
+        set_thread_res_uid(Some(user), Some(user), None::<Uid>)?;
         let current = capabilities(None)?;
         set_capabilities(
             None,

@@ -5,6 +5,9 @@ use std::{fs, io};
 
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
+/// The inode of the PID namespace of the machine. Linux gives it this fixed number.
+const INITIAL_PID_NAMESPACE: u64 = 0xEFFF_FFFC;
+
 /// What a program and the processes that it starts may use. `u64::MAX` stands for no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
@@ -13,8 +16,8 @@ pub struct Limits {
     pub output: usize,
     /// Maximum memory that each process can allocate, in bytes. Default: 512 MiB.
     pub memory: u64,
-    /// Maximum number of processes and threads. The system does not limit those of root.
-    /// Default: 64.
+    /// Maximum number of processes and threads. The system does not limit those of root. In a
+    /// container, the limit rises by the number of threads outside it. Default: 64.
     pub processes: u64,
     /// Maximum size of each file that it writes, in bytes. Default: no limit.
     pub file_size: u64,
@@ -44,7 +47,7 @@ impl Limits {
         set(
             process,
             Resource::Nproc,
-            count_tasks(user)?.saturating_add(self.processes),
+            max_tasks_of(user)?.saturating_add(self.processes),
         )
     }
 }
@@ -67,8 +70,28 @@ fn set(process: Pid, resource: Resource, limit: u64) -> io::Result<()> {
     Ok(())
 }
 
-/// The number of processes and threads of a user.
-fn count_tasks(user: u32) -> io::Result<u64> {
+/// An upper bound for the processes and threads that a user has. A container cannot see who owns
+/// those outside it, so all of them count.
+fn max_tasks_of(user: u32) -> io::Result<u64> {
+    let is_container = fs::metadata("/proc/self/ns/pid")
+        .is_ok_and(|namespace| namespace.ino() != INITIAL_PID_NAMESPACE);
+    let own = count_visible_tasks(|owner| owner == user)?;
+    if !is_container {
+        return Ok(own);
+    }
+    let visible = count_visible_tasks(|_| true)?;
+    Ok(own + count_tasks_of_machine().map_or(0, |all| all.saturating_sub(visible)))
+}
+
+/// The processes and threads of all namespaces: 80 in the line `0.20 0.18 0.12 1/80 11206`.
+fn count_tasks_of_machine() -> Option<u64> {
+    let load = fs::read_to_string("/proc/loadavg").ok()?;
+    let (_, rest) = load.split_once('/')?;
+    rest.split(' ').next()?.parse().ok()
+}
+
+/// The number of processes and threads in `/proc` whose owner is selected.
+fn count_visible_tasks(is_selected: impl Fn(u32) -> bool) -> io::Result<u64> {
     let mut count = 0;
     for entry in fs::read_dir("/proc")? {
         let entry = entry?;
@@ -78,7 +101,11 @@ fn count_tasks(user: u32) -> io::Result<u64> {
             .iter()
             .all(u8::is_ascii_digit);
         // A process may end at any time.
-        if is_process && entry.metadata().is_ok_and(|process| process.uid() == user) {
+        if is_process
+            && entry
+                .metadata()
+                .is_ok_and(|process| is_selected(process.uid()))
+        {
             count +=
                 fs::read_dir(entry.path().join("task")).map_or(0, |tasks| tasks.count() as u64);
         }

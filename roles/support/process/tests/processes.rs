@@ -160,7 +160,7 @@ async fn a_program_cannot_start_more_processes_than_its_limit() {
     let user = rustix::process::getuid()
         .is_root()
         .then_some((65534, 65534));
-    let start = async |processes| {
+    let start = async |count: u64, processes| {
         let limits = Limits {
             processes,
             ..Limits::default()
@@ -168,17 +168,20 @@ async fn a_program_cannot_start_more_processes_than_its_limit() {
         Process {
             limits,
             user,
-            ..shell("for i in $(seq 200); do sleep 1000 & done")
+            ..shell(&format!("for i in $(seq {count}); do sleep 1000 & done"))
         }
         .run()
         .await
         .unwrap()
         .end
     };
+    // In a container, the limit rises by the threads outside it.
+    let load = std::fs::read_to_string("/proc/loadavg").unwrap();
+    let threads: u64 = load.split([' ', '/']).nth(4).unwrap().parse().unwrap();
     // The limit is added to the processes that the user has, so the low one must not follow 200
     // that are still ending.
-    assert_ne!(start(20).await, ProcessEnd::Exited(0));
-    assert_eq!(start(1_000).await, ProcessEnd::Exited(0));
+    assert_ne!(start(threads + 200, 20).await, ProcessEnd::Exited(0));
+    assert_eq!(start(200, 1_000).await, ProcessEnd::Exited(0));
 }
 
 /// This test starts its own binary again, and kills it.
