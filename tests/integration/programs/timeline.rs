@@ -122,6 +122,23 @@ fn a_reader_sees_only_what_it_may_read_also_through_another_member() {
 }
 
 #[test]
+fn a_timeline_of_keys_says_which_of_them_need_a_grant() {
+    let (voter, _daemon) = Host::first_voter();
+    voter.hivemind(&["kv", "set", "db/name", "1"]).success();
+    voter.hivemind(&["kv", "protect", "db/password"]).success();
+    let notes = |prefix| voter.hivemind(&["timeline", "--key", prefix]).stderr;
+    let partial = notes("db/");
+    assert!(
+        partial.contains("protected keys in db/password"),
+        "{partial}"
+    );
+    let closed = notes("db/password/");
+    assert!(closed.contains("grant"), "{closed}");
+    let whole = notes("web/");
+    assert!(!whole.contains("grant"), "{whole}");
+}
+
+#[test]
 fn pages_of_the_timeline_and_of_folders_miss_and_repeat_nothing() {
     let (voter, _daemon) = Host::first_voter();
     let socket = voter.path("data/hivemind.sock");

@@ -52,6 +52,8 @@ class Keys:
     async def _read(self, stale: bool) -> tuple[Listing, int]:
         query: dict[str, str | int | None] = {"prefix": self.prefix, "limit": PAGE}
         page = await self._page(query, stale)
+        if "left_out" in page:
+            logging.getLogger("hivemind").warning("the list of %r omits keys for which this client has no grant", self.prefix)
         revision = page["revision"]
         # Only a voter has former revisions.
         wanted: int | None = None if stale else revision

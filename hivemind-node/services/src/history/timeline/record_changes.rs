@@ -8,7 +8,7 @@ use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
 use hivemind_client::internal::{Query, Requests as _, requests};
 use hivemind_client::later::{ChangeQuery, Changes, Moment, SESSIONS_TABLE};
-use hivemind_client::{ClientError, Consistency, RegionClient};
+use hivemind_client::{ClientError, Consistency, KeyClient, RegionClient};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{
     DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter,
@@ -173,6 +173,31 @@ impl RecordChanges {
                 "changes of keys in regions behind NAT are shown only in their sites: {}",
                 on_ships.join(", ")
             ));
+        }
+        if self.selection.kind == "key" || !self.selection.key.is_empty() {
+            page.missing.extend(self.missing_grant().await);
+        }
+    }
+
+    /// Says which of the selected keys in the default table the reader may not see.
+    async fn missing_grant(&self) -> Option<String> {
+        let keys = KeyClient {
+            node: &self.node,
+            region: self.client(RegionName::GLOBAL),
+        };
+        let table = StreamName::new(DEFAULT_TABLE).ok()?;
+        let read = keys.left_out(&table, &self.selection.key, Consistency::Stale);
+        // The page already reports a region that does not respond.
+        let left_out = timeout(TIMEOUT, read).await.ok()?.ok()?;
+        if left_out.outside_grants {
+            Some("changes of keys are missing outside the paths on which you have a grant".into())
+        } else if left_out.protected.is_empty() {
+            None
+        } else {
+            Some(format!(
+                "changes of the protected keys in {} are missing without a grant on them",
+                left_out.protected.join(", ")
+            ))
         }
     }
 
