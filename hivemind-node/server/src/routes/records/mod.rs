@@ -8,6 +8,7 @@ pub(super) mod protection;
 pub(super) mod purge;
 pub(super) mod queries;
 pub(super) mod queue;
+mod reader_rights;
 mod record_stream;
 pub(crate) mod retries;
 pub(super) mod salvage;

@@ -10,15 +10,14 @@ use hivemind_client::internal::{Query, Requests as _};
 use hivemind_client::{
     ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor,
 };
-use hivemind_core::ids::Digest256;
 use hivemind_core::regions::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::grants::Grants;
 use hivemind_runtime::NodeHandle;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::queries::{KeysQuery, RecordsQuery};
+use super::reader_rights::ReaderRights;
 use super::{RegionAccess, Selection, gap, record_json};
 use crate::api_error::ApiError;
 use crate::query::read_start::{Start, parse_revision};
@@ -117,8 +116,7 @@ async fn start(
 ) -> Result<Response, ApiError> {
     let view = request.view()?;
     let region = RegionAccess::new(request);
-    let credential = request.credential.as_ref().map(|known| known.hash);
-    let grants = ReaderGrants::new(&request.app.handle, credential);
+    let rights = ReaderRights::new(request, selection.stream.clone());
     // Responds to invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
@@ -143,7 +141,7 @@ async fn start(
             handle,
             reads,
             cursor,
-            grants,
+            rights,
             is_table: prefix.is_some(),
             unsynced: None,
             is_stale: false,
@@ -177,54 +175,6 @@ async fn check_list(
     }
 }
 
-/// The grants with which a stream is read.
-struct ReaderGrants {
-    /// The hash of the reader's secret. `None`: it has the grants of this node.
-    credential: Option<Digest256>,
-    /// `None` while the cluster enforces no grants.
-    last: Option<Grants>,
-}
-
-impl ReaderGrants {
-    fn new(node: &NodeHandle, credential: Option<Digest256>) -> Self {
-        let mut grants = ReaderGrants {
-            credential,
-            last: None,
-        };
-        grants.last = grants.current(node);
-        grants
-    }
-
-    fn current(&self, node: &NodeHandle) -> Option<Grants> {
-        let view = node.view()?;
-        let state = &view.cluster_state;
-        if !state.are_grants_on() {
-            return None;
-        }
-        let grants = match &self.credential {
-            Some(hash) => state
-                .credential_table()
-                .find(hash, node.wall_time())
-                .map(|(known, _)| known.credential.grants.clone()),
-            None => state.member(view.node).map(|own| own.grants.clone()),
-        };
-        Some(grants.unwrap_or_default())
-    }
-
-    /// Whether the reader has lost a grant since the last call.
-    fn have_narrowed(&mut self, node: &NodeHandle) -> bool {
-        let current = self.current(node);
-        let former = std::mem::replace(&mut self.last, current);
-        match (former, &self.last) {
-            (_, None) => false,
-            (None, Some(_)) => true,
-            (Some(former), Some(current)) => former
-                .iter()
-                .any(|grant| current.iter().all(|kept| kept != grant)),
-        }
-    }
-}
-
 /// Writes the records of one stream.
 struct Follower {
     writer: EventStreamWriter,
@@ -232,7 +182,7 @@ struct Follower {
     handle: NodeHandle,
     reads: Arc<RecordReads>,
     cursor: WatchCursor,
-    grants: ReaderGrants,
+    rights: ReaderRights,
     /// Whether the client gets all keys after a gap.
     is_table: bool,
     /// The number of records since the start of a list, until the event `synced`.
@@ -314,7 +264,7 @@ impl Follower {
         loop {
             let error = match self.read(is_behind).await? {
                 // The region may now omit changes, and the client would wait for them in vain.
-                Ok(_) if self.grants.have_narrowed(&self.handle) => return Ok(None),
+                Ok(_) if self.rights.have_narrowed() => return Ok(None),
                 Ok(answer) => {
                     self.report_age(answer.stale_since, position).await?;
                     return Ok(Some(answer));
