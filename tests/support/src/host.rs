@@ -149,6 +149,10 @@ impl Host {
         };
         if self.address.is_loopback() {
             command.args(["--listen", &format!("127.0.0.1:{}", free_port())]);
+            // Tests run at the same time, so they cannot share the default port.
+            if arguments.first() == Some(&"restore") && !arguments.contains(&"--http-listen") {
+                command.args(["--http-listen", "127.0.0.1:0"]);
+            }
         } else {
             command.args([
                 "--listen",

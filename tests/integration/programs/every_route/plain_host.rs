@@ -27,6 +27,27 @@ fn input_of(method: &str, path: &str) -> (&'static str, &'static str) {
     }
 }
 
+/// A response without the indexes of the catalog, which each node counts itself.
+fn shared_part(at: SocketAddr, path: &str) -> Option<Value> {
+    let mut body = blocking_http::json(at, path)?;
+    if path.starts_with("/v1/catalog/") || path.starts_with("/v1/health/") {
+        remove_indexes(&mut body);
+    }
+    Some(body)
+}
+
+fn remove_indexes(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(remove_indexes),
+        Value::Object(fields) => {
+            fields.remove("CreateIndex");
+            fields.remove("ModifyIndex");
+            fields.values_mut().for_each(remove_indexes);
+        }
+        _ => {}
+    }
+}
+
 #[tokio::test]
 async fn every_route_of_consul_answers_on_a_plain_host_as_on_a_voter() {
     let site = Site::start(&[]);
@@ -90,8 +111,7 @@ async fn every_route_of_consul_answers_on_a_plain_host_as_on_a_voter() {
             if route.method() == "GET"
                 && (!path.starts_with("/v1/agent/") || path.starts_with("/v1/agent/members"))
             {
-                let bodies =
-                    || [site.consul, plain].map(|at| blocking_http::json::<Value>(at, &path));
+                let bodies = || [site.consul, plain].map(|at| shared_part(at, &path));
                 let are_same = || {
                     matches!(bodies(), [Some(of_voter), Some(of_host)] if of_voter == of_host)
                         .then_some(())
