@@ -345,6 +345,7 @@ impl OwnServices {
             response.services = self
                 .registrations
                 .with_drains(self.checks.current(&self.all()));
+            response.lasting_drains = self.registrations.rollout_drains.lasting();
             if request.verifies_redirects {
                 let verified = request.verified_service.as_deref();
                 self.checks

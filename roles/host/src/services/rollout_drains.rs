@@ -26,6 +26,10 @@ struct RolloutDrain {
     /// Whether the rollout has succeeded, and the drain waits for the next one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_held: bool,
+    /// Whether it ends if clients need the instances. A version before 0.1.5 has told its operator
+    /// that its drains stay, and an upgrade must not put a failed release into rotation.
+    #[serde(default)]
+    yields: bool,
 }
 
 /// The drains by the labels of their services.
@@ -57,6 +61,7 @@ impl RolloutDrains {
                     resumed: spared,
                     is_running: matches!(stage, RolloutStage::Running(_)),
                     is_held: matches!(stage, RolloutStage::Held(_)),
+                    yields: true,
                 };
                 self.0.insert(service, drain);
             }
@@ -110,6 +115,12 @@ impl RolloutDrains {
     /// An operator resumes a service without instances. Returns whether a rollout had drained it.
     pub(super) fn resume_missing(&mut self, service: &ServiceSelector) -> bool {
         service.port.is_none() && self.0.remove(&names::label(&service.name)).is_some()
+    }
+
+    /// The labels of the services whose drain stays even if clients need them.
+    pub(super) fn lasting(&self) -> BTreeSet<String> {
+        let lasting = self.0.iter().filter(|(_, drain)| !drain.yields);
+        lasting.map(|(service, _)| service.clone()).collect()
     }
 
     /// The reason of an operator has priority, because that drain lasts longer.

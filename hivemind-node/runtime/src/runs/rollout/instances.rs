@@ -3,7 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, RolloutStage, ServiceEntry};
+use hivemind_sections::catalog::{
+    Change, ChangeRequest, ChangeResponse, HostServices, RolloutStage, ServiceEntry,
+};
 use hivemind_sections::{Health, HealthStatus, ServiceRegistry, ServiceRequestError};
 use hivemind_types::internal::Standing;
 
@@ -25,11 +27,11 @@ pub(super) async fn change_services(node: &NodeHandle, change: Change) -> Result
 pub(super) async fn read_services(
     node: &NodeHandle,
     mut read: ChangeRequest,
-) -> Result<HostServices, String> {
+) -> Result<ChangeResponse, String> {
     let registry = node.role_handle::<ServiceRegistry>().ok_or(NO_ROLE)?;
     read.verifies_redirects = true;
     let response = registry.change(read).await;
-    Ok(response.map_err(|error| error.to_string())?.services)
+    response.map_err(|error| error.to_string())
 }
 
 /// The instances of one service on this host, except for some.
@@ -44,7 +46,7 @@ pub(super) struct Selection<'a> {
 impl Selection<'_> {
     /// The services of the host, with only these instances.
     pub(super) async fn read_with(self, read: ChangeRequest) -> Result<HostServices, String> {
-        let mut services = read_services(self.node, read).await?;
+        let mut services = read_services(self.node, read).await?.services;
         services.entries.retain(|entry| {
             entry.label() == self.service && !self.others.contains(&entry.key().to_string())
         });

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | waits for the next rollout | if none follows at once, or if clients need the instances |
 //! | covers a running command, or was left by a failed turn | for the instances that work, if clients need them |
+//!
+//! A failed turn of a version before 0.1.5 is the exception: its drain stays.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -142,7 +144,8 @@ impl LeftDrains {
 
     /// Returns the number of drains that it has found.
     async fn review_all(&self) -> Result<usize, String> {
-        let services = read_services(&self.node, ChangeRequest::default()).await?;
+        let response = read_services(&self.node, ChangeRequest::default()).await?;
+        let services = &response.services;
         for service in &services.rollout_drains {
             let all = Selection {
                 node: &self.node,
@@ -154,6 +157,7 @@ impl LeftDrains {
                     all.set_stage(RolloutStage::Released(id)).await?;
                 }
                 Some(_) => {}
+                None if response.lasting_drains.contains(service) => {}
                 None => self.resume_if_needed(all).await?,
             }
         }

@@ -123,7 +123,9 @@ async fn answer(
 /// A node without the role `host` has none.
 async fn all_services(node: &NodeHandle) -> Result<HostServices, String> {
     match node.role_handle::<ServiceRegistry>() {
-        Some(_) => read_services(node, ChangeRequest::default()).await,
+        Some(_) => Ok(read_services(node, ChangeRequest::default())
+            .await?
+            .services),
         None => Ok(HostServices::default()),
     }
 }

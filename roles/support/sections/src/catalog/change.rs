@@ -166,6 +166,10 @@ pub struct ChangeResponse {
     /// If the request only reads: the services of the host, with the latest results. For a
     /// [`Change::Recheck`], only its instances.
     pub services: HostServices,
+    /// If the request only reads: those of [`HostServices::rollout_drains`] that a version before
+    /// 0.1.5 has made. They stay even if clients need the instances.
+    #[doc(hidden)]
+    pub lasting_drains: BTreeSet<String>,
     /// Whether the config lacks the changes yet. The version is then 0.
     #[doc(hidden)]
     pub is_deferred: bool,
