@@ -177,12 +177,19 @@ def test_a_watch_ends_when_it_loses_its_grant(site, client):
     name = f"demoted-{client.name}"
     secret = site.tool("credential", "create", name, "--grant", "write global/kv")
     until(lambda: client.works(credential=secret))
-    watch = client.begin("watch_listing", name, False, credential=secret)
+    client("put", name, b"")
+    watch = client.begin("watch", name, credential=secret)
     watch.next()
     site.tool("credential", "set", name, "--revoke", "write global/kv", "--grant", "read global/elsewhere")
-    until(lambda: not client.works(credential=secret))
-    client("put", name, b"")
-    assert failure_of(watch.next) == ("forbidden", False)
+    later = []
+
+    def follow_change():
+        client("put", name, b"")
+        later.append(watch.next())
+
+    assert failure_of(until, follow_change) == ("forbidden", False)
+    # A non-voter can get a change for its cache before gossip brings it the new grants.
+    assert later == [] or client.name == "embedded"
 
 
 @for_each_client
