@@ -36,7 +36,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
 use hivemind_net::accepts_remote_clients;
-use hivemind_runtime::internal::{ProtocolRuntime, with_protocol_runtime};
+use hivemind_runtime::internal::ProtocolRuntime;
 use hivemind_supervisor::TaskOwner as _;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -183,7 +183,9 @@ async fn run_node(
         source,
     })?;
     let builder = prepared.offline.apply_to(node_builder(&settings));
-    let node = with_protocol_runtime(builder.site(prepared.site.clone()), &protocol)
+    let node = builder
+        .site(prepared.site.clone())
+        .protocol_runtime(protocol.handle())
         .start()
         .await?;
     save_name_and_addresses(&prepared, node.handle());

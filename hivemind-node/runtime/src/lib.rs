@@ -163,16 +163,6 @@ pub mod internal {
     pub use crate::runtime_shutdown::shut_down_promptly;
     pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 
-    /// Like [`NodeBuilder::protocol_runtime`](crate::NodeBuilder::protocol_runtime), and the
-    /// runtime's thread also does short work of regions.
-    pub fn with_protocol_runtime(
-        mut builder: crate::NodeBuilder,
-        runtime: &ProtocolRuntime,
-    ) -> crate::NodeBuilder {
-        builder.inline_tasks = Some(std::sync::Arc::clone(&runtime.inline_tasks));
-        builder.protocol_runtime(runtime.handle.clone())
-    }
-
     /// The member that a node was at the end of its last run. Its first view may be newer.
     pub fn stored_member(
         node: &crate::Node,

@@ -1,7 +1,6 @@
 //! Writes batches to disk, several per call, and reports when they are durable. Each [`Lane`] has a
 //! thread, so that the control plane does not wait for the writes of regions. The second one starts
-//! with its first batch. While the disk is idle, a batch of regions can be an
-//! [inline task](super::protocol_runtime) instead.
+//! with its first batch.
 //!
 //! A write to a failing disk may never return, and its thread cannot be stopped. So each write has
 //! a timeout. After it, the node stops without waiting for the thread, which ends with the process.
@@ -10,20 +9,18 @@ use std::collections::VecDeque;
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::WriteId;
 use hivemind_core::machine::MachineInput;
-use hivemind_core::storage::{Lane, RaftWrite, WRITE_TIMEOUT, Write};
+use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
 use hivemind_storage::{GroupLogs, Storage, Written};
 use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::alarm::Alarm;
-use super::inline_budget::{InlineBudget, UsualTime};
-use super::protocol_runtime::{InlineTask, InlineTasks};
 use crate::measurements::Measurements;
 
 /// Batches that may wait for the disk. If the queue is full, the state machine waits.
@@ -85,7 +82,7 @@ enum GroupsThread {
     /// The first thread writes all batches.
     Absent,
     Unstarted(WriteFn),
-    Started(DiskThread),
+    Started(mpsc::Sender<Step>),
 }
 
 /// The disk thread panicked: a bug. Nothing more is written.
@@ -98,12 +95,6 @@ pub(super) struct DiskWriter {
     groups: GroupsThread,
     /// [`Lane::Groups`] or [`Lane::Both`], whichever had a batch last.
     last_shared: Lane,
-    inline_tasks: Option<Arc<InlineTasks>>,
-    /// See [`LoneBatch::done`]. The thread of [`Lane::Groups`] must wait for it before its next
-    /// step.
-    last_inline_task: Option<oneshot::Receiver<()>>,
-    /// Whether a [`Step::Reopen`] has had no result yet.
-    is_reopening: bool,
     /// The last batch that was queued.
     last_write: WriteId,
     /// See [`Storage::needed_format`].
@@ -162,8 +153,13 @@ impl DiskWriter {
         let (detach, detached) = oneshot::channel();
         let running = Arc::new(running);
         let shared = (results_in.downgrade(), Arc::downgrade(&running));
-        let steps =
-            DiskThread::start(boxed(write), results_in, Arc::clone(&abandoned), running).steps;
+        let disk = Disk {
+            write: boxed(write),
+            results: results_in,
+            abandoned: Arc::clone(&abandoned),
+            _running: running,
+        };
+        let steps = disk.start_thread();
         // Not supervised: if the thread ends, the driver stops the node.
         tasks.spawn(async move {
             let hangs = async {
@@ -181,9 +177,6 @@ impl DiskWriter {
             steps,
             groups: GroupsThread::Absent,
             last_shared: Lane::Both,
-            inline_tasks: None,
-            last_inline_task: None,
-            is_reopening: false,
             last_write: WriteId(0),
             needed_format: Arc::default(),
             format: 1,
@@ -198,21 +191,8 @@ impl DiskWriter {
         }
     }
 
-    pub(super) fn with_inline_tasks(self, inline_tasks: Option<Arc<InlineTasks>>) -> Self {
-        DiskWriter {
-            inline_tasks,
-            ..self
-        }
-    }
-
     /// Queues a batch. Waits while the queue is full, up to the timeout.
-    pub(super) async fn write(
-        &mut self,
-        write_id: WriteId,
-        writes: Vec<Write>,
-        budget: &mut InlineBudget,
-    ) {
-        let is_alone = self.is_idle() && !self.is_reopening && self.last_shared == Lane::Groups;
+    pub(super) async fn write(&mut self, write_id: WriteId, writes: Vec<Write>) {
         self.in_flight.push_back((write_id, Instant::now()));
         let needed = self.needed_format.load(Ordering::Acquire);
         let raises_format = needed > self.format;
@@ -223,39 +203,13 @@ impl DiskWriter {
             Lane::of(&writes)
         };
         self.last_write = write_id;
-        let only_appends = writes.iter().all(|write| {
-            matches!(
-                write,
-                Write::Raft {
-                    write: RaftWrite::Append { .. },
-                    ..
-                }
-            )
-        });
         let batch = Batch { write_id, writes };
-        if is_alone
-            && only_appends
-            && let (Lane::Groups, GroupsThread::Started(thread), Some(inline_tasks)) =
-                (lane, &self.groups, &self.inline_tasks)
-            && let Some(disk) = thread.disk.upgrade()
-            && budget.take(&disk.write_time)
-        {
-            let (done, wait) = oneshot::channel();
-            self.last_inline_task = Some(wait);
-            return inline_tasks.add(Box::new(LoneBatch {
-                batch,
-                disk,
-                thread: thread.steps.clone(),
-                done,
-            }));
-        }
         self.send_in_order(lane, Step::Write(batch)).await;
     }
 
     /// Opens the logs again after all queued writes to them. The result is a
     /// [`MachineInput::GroupLogsReopened`].
     pub(super) async fn reopen(&mut self, logs: GroupLogs) {
-        self.is_reopening = true;
         self.send_in_order(
             Lane::Groups,
             Step::Reopen {
@@ -272,9 +226,6 @@ impl DiskWriter {
     }
 
     async fn send_in_order(&mut self, lane: Lane, step: Step) {
-        if lane != Lane::Control {
-            self.follow_inline_task().await;
-        }
         if lane != Lane::Control && lane != self.last_shared {
             let (signal, wait) = oneshot::channel();
             let earlier = std::mem::replace(&mut self.last_shared, lane);
@@ -284,22 +235,6 @@ impl DiskWriter {
         self.send(lane, step).await;
     }
 
-    /// Makes sure that no later step passes the last inline task, or runs after its failure.
-    async fn follow_inline_task(&mut self) {
-        let (Some(done), Some(inline_tasks)) = (self.last_inline_task.take(), &self.inline_tasks)
-        else {
-            return;
-        };
-        // It is empty until the inline task has succeeded or is handed over. In the second case,
-        // both batches can share a sync.
-        if done.is_empty() {
-            inline_tasks.hand_over_waiting();
-        }
-        if done.is_empty() {
-            self.send(Lane::Groups, Step::Wait(done)).await;
-        }
-    }
-
     /// If a thread has ended, it has sent an error first. The node stops on that error.
     async fn send(&mut self, lane: Lane, step: Step) {
         if lane == Lane::Groups && matches!(self.groups, GroupsThread::Unstarted(_)) {
@@ -307,16 +242,17 @@ impl DiskWriter {
             if let (GroupsThread::Unstarted(write), Some(results), Some(running)) =
                 (unstarted, self.shared.0.upgrade(), self.shared.1.upgrade())
             {
-                self.groups = GroupsThread::Started(DiskThread::start(
+                let disk = Disk {
                     write,
                     results,
-                    Arc::clone(&self.abandoned),
-                    running,
-                ));
+                    abandoned: Arc::clone(&self.abandoned),
+                    _running: running,
+                };
+                self.groups = GroupsThread::Started(disk.start_thread());
             }
         }
-        let steps = if let (Lane::Groups, GroupsThread::Started(thread)) = (lane, &self.groups) {
-            &thread.steps
+        let steps = if let (Lane::Groups, GroupsThread::Started(steps)) = (lane, &self.groups) {
+            steps
         } else {
             &self.steps
         };
@@ -361,9 +297,6 @@ impl DiskWriter {
             }
             self.in_flight.retain(|(waiting, _)| waiting != write_id);
         }
-        if matches!(result, Some(Ok(MachineInput::GroupLogsReopened { .. }))) {
-            self.is_reopening = false;
-        }
         // If the thread ended without a result, nothing more is written either.
         result.unwrap_or_else(|| Err(DiskThreadPanic("the disk thread ended".to_owned())))
     }
@@ -402,73 +335,9 @@ fn boxed<E: Display>(
     Box::new(move |writes| write(writes).map_err(|error| error.to_string()))
 }
 
-/// A batch of [`Lane::Groups`] with no other step before it.
-struct LoneBatch {
-    batch: Batch,
-    disk: Arc<Disk>,
-    thread: mpsc::Sender<Step>,
-    /// Tells that later steps may follow.
-    done: oneshot::Sender<()>,
-}
-
-impl InlineTask for LoneBatch {
-    fn run(self: Box<Self>) {
-        let LoneBatch {
-            batch, disk, done, ..
-        } = *self;
-        disk.report_panic(|| {
-            if disk.write(&mut vec![batch]) {
-                let _ = done.send(());
-            }
-        });
-    }
-
-    fn hand_over(self: Box<Self>) {
-        // The queue is empty, so this fails only if the thread has ended.
-        if self.thread.try_send(Step::Write(self.batch)).is_ok() {
-            let _ = self.done.send(());
-        }
-    }
-}
-
-/// The thread ends after this is dropped.
-struct DiskThread {
-    steps: mpsc::Sender<Step>,
-    disk: Weak<Disk>,
-}
-
-impl DiskThread {
-    fn start(
-        write: WriteFn,
-        results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
-        abandoned: Arc<AtomicBool>,
-        running: Arc<oneshot::Sender<()>>,
-    ) -> Self {
-        let (steps, mut queue) = mpsc::channel(QUEUE_CAPACITY);
-        let disk = Arc::new(Disk {
-            write: Mutex::new(write),
-            write_time: UsualTime::default(),
-            results,
-            abandoned,
-            _running: running,
-        });
-        let thread = DiskThread {
-            steps,
-            disk: Arc::downgrade(&disk),
-        };
-        tokio::task::spawn_blocking(move || {
-            disk.report_panic(|| disk.write_all(&mut queue));
-            // Its steps may have the data directory open, so they must go before the disk.
-            drop(queue);
-        });
-        thread
-    }
-}
-
-/// What the thread of a lane shares with its inline tasks.
+/// What the thread of a lane owns.
 struct Disk {
-    write: Mutex<WriteFn>,
-    write_time: UsualTime,
+    write: WriteFn,
     results: mpsc::Sender<Result<MachineInput, DiskThreadPanic>>,
     abandoned: Arc<AtomicBool>,
     /// The last field, so that a stop waits until the others are dropped.
@@ -476,16 +345,21 @@ struct Disk {
 }
 
 impl Disk {
-    fn report_panic(&self, work: impl FnOnce()) {
-        if let Err(payload) = catch_unwind(AssertUnwindSafe(work)) {
-            self.send(Err(DiskThreadPanic(format!(
-                "the disk thread: {}",
-                panic_text(payload.as_ref())
-            ))));
-        }
+    /// The thread ends after the result is dropped.
+    fn start_thread(mut self) -> mpsc::Sender<Step> {
+        let (steps, mut queue) = mpsc::channel(QUEUE_CAPACITY);
+        tokio::task::spawn_blocking(move || {
+            if let Err(payload) = catch_unwind(AssertUnwindSafe(|| self.write_all(&mut queue))) {
+                let text = format!("the disk thread: {}", panic_text(payload.as_ref()));
+                self.send(Err(DiskThreadPanic(text)));
+            }
+            // Its steps may have the data directory open, so they must go before the disk.
+            drop(queue);
+        });
+        steps
     }
 
-    fn write_all(&self, queue: &mut mpsc::Receiver<Step>) {
+    fn write_all(&mut self, queue: &mut mpsc::Receiver<Step>) {
         let mut steps = Vec::new();
         let mut group = Vec::new();
         while queue.blocking_recv_many(&mut steps, MAX_GROUP) > 0 {
@@ -511,7 +385,7 @@ impl Disk {
     }
 
     /// Writes a group with one call. Returns false if nothing more may be written.
-    fn write(&self, group: &mut Vec<Batch>) -> bool {
+    fn write(&mut self, group: &mut Vec<Batch>) -> bool {
         if self.abandoned.load(Ordering::Relaxed) || group.is_empty() {
             return !self.abandoned.load(Ordering::Relaxed);
         }
@@ -521,10 +395,7 @@ impl Disk {
             write_ids.push((batch.write_id, batch.writes.iter().any(Write::is_of_group)));
             writes.extend(batch.writes);
         }
-        let written = self
-            .write_time
-            .measure(|| self.write.lock().expect("nothing is written after a panic")(&writes));
-        match written {
+        match (self.write)(&writes) {
             Ok(Written { groups_error }) => {
                 write_ids.into_iter().all(|(write_id, has_group_writes)| {
                     self.send(Ok(match &groups_error {
@@ -553,9 +424,8 @@ impl Disk {
 mod tests {
     use bytes::Bytes;
     use hivemind_core::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, Seq};
-    use hivemind_core::storage::Identity;
+    use hivemind_core::storage::{Identity, RaftWrite};
 
-    use super::super::protocol_runtime::ProtocolRuntime;
     use super::*;
     use hivemind_pki::node_keys::Ed25519Keys;
 
@@ -588,17 +458,12 @@ mod tests {
         let tasks = TaskTracker::new();
         let (storage, _, _) = Storage::open(folder.path(), &new_key).unwrap();
         let mut disk = DiskWriter::start(storage, &Arc::default(), &tasks);
-        disk.write(
-            WriteId(0),
-            vec![Write::Identity(identity())],
-            &mut InlineBudget::default(),
-        )
-        .await;
+        disk.write(WriteId(0), vec![Write::Identity(identity())])
+            .await;
         for number in 1..200 {
             disk.write(
                 WriteId(number),
                 vec![Write::Cache(vec![(Bytes::from_static(b"key"), None)])],
-                &mut InlineBudget::default(),
             )
             .await;
         }
@@ -626,7 +491,6 @@ mod tests {
                 group: GroupId::CONTROL,
                 write: RaftWrite::Compact { below: 3 },
             }],
-            &mut InlineBudget::default(),
         )
         .await;
         assert!(matches!(
@@ -654,10 +518,8 @@ mod tests {
     async fn a_write_to_a_hanging_disk_times_out_and_the_thread_is_not_awaited() {
         let tasks = TaskTracker::new();
         let (mut disk, release) = hanging_disk(&tasks);
-        disk.write(WriteId(1), Vec::new(), &mut InlineBudget::default())
-            .await;
-        disk.write(WriteId(2), Vec::new(), &mut InlineBudget::default())
-            .await;
+        disk.write(WriteId(1), Vec::new()).await;
+        disk.write(WriteId(2), Vec::new()).await;
         let time = async {
             for time in [WRITE_TIMEOUT, SECOND_TIMEOUT] {
                 tokio::time::advance(time).await;
@@ -699,8 +561,7 @@ mod tests {
             log(GroupId(1)),
         ];
         for (number, write) in (1..).zip(writes) {
-            disk.write(WriteId(number), vec![write], &mut InlineBudget::default())
-                .await;
+            disk.write(WriteId(number), vec![write]).await;
         }
         assert!(matches!(
             disk.next_result().await,
@@ -718,82 +579,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_lone_write_needs_no_other_thread_and_the_next_one_follows_only_if_it_succeeds() {
-        for succeeds in [true, false] {
-            let runtime = ProtocolRuntime::start().unwrap();
-            let tasks = TaskTracker::new();
-            let (results, held) = std::sync::mpsc::sync_channel(2);
-            let (begun, mut is_inline) = mpsc::channel(3);
-            let groups = GroupsThread::Unstarted(Box::new(move |_| {
-                begun
-                    .try_send(std::thread::current().name() == Some("protocol"))
-                    .unwrap();
-                held.recv().unwrap()
-            }));
-            let control =
-                DiskWriter::with_write_fn(|_| Ok::<_, String>(Written::default()), &tasks);
-            let mut disk = DiskWriter { groups, ..control }
-                .with_inline_tasks(Some(Arc::clone(&runtime.inline_tasks)));
-            let append = async |disk: &mut DiskWriter, number: u64| {
-                let mut budget = InlineBudget::default();
-                budget.renew(1, Instant::now());
-                let write = RaftWrite::Append {
-                    hard_state: None,
-                    entries: Vec::new(),
-                };
-                disk.write(
-                    WriteId(number),
-                    vec![Write::Raft {
-                        group: GroupId(1),
-                        write,
-                    }],
-                    &mut budget,
-                )
-                .await;
-            };
-            results.send(Ok(Written::default())).unwrap();
-            append(&mut disk, 1).await;
-            disk.next_result().await.unwrap();
-            assert_eq!(
-                is_inline.recv().await,
-                Some(false),
-                "the first batch starts the thread"
-            );
-
-            append(&mut disk, 2).await;
-            assert_eq!(is_inline.recv().await, Some(true));
-            append(&mut disk, 3).await;
-            if succeeds {
-                for number in [2, 3] {
-                    results.send(Ok(Written::default())).unwrap();
-                    assert!(
-                        matches!(disk.next_result().await, Ok(MachineInput::Stored { write_id }) if write_id == WriteId(number))
-                    );
-                }
-                assert_eq!(is_inline.recv().await, Some(false));
-            } else {
-                results.send(Err("injected".to_owned())).unwrap();
-                assert!(matches!(
-                    disk.next_result().await,
-                    Ok(MachineInput::StoreFailed {
-                        write_id: WriteId(2),
-                        ..
-                    })
-                ));
-                assert_eq!(is_inline.recv().await, None);
-            }
-        }
-    }
-
-    #[tokio::test]
     async fn a_panic_of_the_disk_thread_is_reported() {
         let tasks = TaskTracker::new();
         let mut disk = DiskWriter::with_write_fn(
             |_: &[Write]| -> Result<Written, String> { panic!("injected panic") },
             &tasks,
         );
-        disk.write(WriteId(1), Vec::new(), &mut InlineBudget::default())
-            .await;
+        disk.write(WriteId(1), Vec::new()).await;
         assert!(
             matches!(disk.next_result().await, Err(DiskThreadPanic(text)) if text == "the disk thread: injected panic")
         );
@@ -815,15 +607,9 @@ mod tests {
                 group: GroupId(1),
                 write: RaftWrite::Compact { below: 1 },
             }],
-            &mut InlineBudget::default(),
         )
         .await;
-        disk.write(
-            WriteId(2),
-            vec![Write::ClearCache],
-            &mut InlineBudget::default(),
-        )
-        .await;
+        disk.write(WriteId(2), vec![Write::ClearCache]).await;
         assert!(matches!(
             disk.next_result().await,
             Ok(MachineInput::GroupStoreFailed {

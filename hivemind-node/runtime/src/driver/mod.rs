@@ -4,7 +4,6 @@
 mod alarm;
 mod clock;
 mod disk_writer;
-mod inline_budget;
 mod job_threads;
 mod leader_probes;
 mod log_checker;
@@ -44,7 +43,6 @@ use tokio::time::Instant;
 
 pub use outputs::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub(crate) use outputs::{AppliedEvents, DriverOutputs, DriverStatus, ToExecutor};
-pub(crate) use protocol_runtime::InlineTasks;
 pub use protocol_runtime::ProtocolRuntime;
 pub(crate) use requests::{MachineQuery, Request};
 
@@ -57,7 +55,6 @@ use hivemind_sections::internal::{RemoteServices, used_part};
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
-use inline_budget::InlineBudget;
 use leader_probes::LeaderProbes;
 use log_checker::LogChecker;
 use log_reopener::LogReopener;
@@ -94,7 +91,6 @@ pub(crate) struct Driver {
     storage: Storage,
     measurements: Arc<Measurements>,
     workers: Arc<WorkerThreads>,
-    inline_tasks: Option<Arc<InlineTasks>>,
     former_addresses: Vec<SocketAddr>,
     first_request: Option<Request>,
 }
@@ -119,13 +115,8 @@ pub(crate) enum DriverError {
 }
 
 impl Driver {
-    /// Creates the state machine. It does nothing before [`Driver::start`]. Without `inline_tasks`,
-    /// all work goes to its own thread.
-    pub(crate) fn new(
-        startup: Startup,
-        storage: Storage,
-        inline_tasks: Option<Arc<InlineTasks>>,
-    ) -> Result<Self, DriverError> {
+    /// Creates the state machine. It does nothing before [`Driver::start`].
+    pub(crate) fn new(startup: Startup, storage: Storage) -> Result<Self, DriverError> {
         let clock = Clock::starting_now();
         let node = startup.name.clone();
         let created = catch_unwind(AssertUnwindSafe(|| {
@@ -135,10 +126,7 @@ impl Driver {
             .map_err(|payload| DriverError::Panicked(panic_text(payload.as_ref()).to_owned()))??;
         let record_files = storage.files_for_machine();
         machine.use_record_files(Arc::clone(&record_files));
-        let workers = Arc::new(WorkerThreads::new(
-            storage.group_logs().as_ref(),
-            inline_tasks.clone(),
-        ));
+        let workers = Arc::new(WorkerThreads::new(storage.group_logs().as_ref()));
         machine.use_workers(Arc::clone(&workers) as _);
         if let Some(error) = storage.groups_error() {
             machine.set_group_logs_unreadable(error);
@@ -151,7 +139,6 @@ impl Driver {
             storage,
             measurements: Arc::default(),
             workers,
-            inline_tasks,
             former_addresses: Vec::new(),
             first_request: None,
         })
@@ -264,8 +251,7 @@ impl Driver {
             reopener: self.storage.group_logs().map(LogReopener::new),
             leader_probes: LeaderProbes::default(),
             log_checker: LogChecker::new(self.storage.log_checks()),
-            disk: start_disk(self.storage, tasks).with_inline_tasks(self.inline_tasks),
-            inline_budget: InlineBudget::default(),
+            disk: start_disk(self.storage, tasks),
             machine: self.machine,
             workers: self.workers,
             clock: self.clock,
@@ -298,7 +284,6 @@ struct DriverTask {
     leader_probes: LeaderProbes,
     log_checker: LogChecker,
     workers: Arc<WorkerThreads>,
-    inline_budget: InlineBudget,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
     transport: Transport,
@@ -515,8 +500,6 @@ impl DriverTask {
             }
         }
         let mut now = self.clock.now();
-        self.inline_budget
-            .renew(self.batch.len(), self.clock.instant(now.time));
         self.machine.handle_input(MachineInput::TasksFinished, now);
         for connected in self.transport.take_new_peers() {
             self.machine.handle_input(connected, now);
@@ -570,8 +553,6 @@ impl DriverTask {
                 .fetch_max(self.machine.stored_format(), Ordering::Release);
         }
         self.pending.read_clock();
-        // Before the writes, so that no response waits for the sync of a later entry.
-        self.workers.add_inline_tasks(&mut self.inline_budget);
         for effect in effects.drain(..) {
             self.perform(effect).await?;
         }
@@ -592,11 +573,7 @@ impl DriverTask {
 
     async fn perform(&mut self, effect: Effect) -> Result<(), StopReason> {
         match effect {
-            Effect::Store { write_id, writes } => {
-                self.disk
-                    .write(write_id, writes, &mut self.inline_budget)
-                    .await
-            }
+            Effect::Store { write_id, writes } => self.disk.write(write_id, writes).await,
             Effect::Send { to, channel, bytes } => {
                 let outcome = self.transport.send(&to, channel, bytes);
                 if let (SendOutcome::NotSent, Channel::Datagram, Some(peer)) =

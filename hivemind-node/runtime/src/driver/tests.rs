@@ -101,7 +101,7 @@ fn prepare() -> (Fixture, DriverTask) {
         keys: keys.clone(),
         seed: 1,
     };
-    let driver = Driver::new(startup, storage, None).unwrap();
+    let driver = Driver::new(startup, storage).unwrap();
     let (requests, requests_out) = mpsc::channel(16);
     let (shutdown_in, shutdown) = oneshot::channel();
     let (status_in, status) = watch::channel(driver.status());

@@ -14,9 +14,7 @@ use hivemind_storage::internal::SnapshotWriter;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::inline_budget::{InlineBudget, UsualTime};
 use super::job_threads::JobThreads;
-use super::protocol_runtime::{InlineTask, InlineTasks};
 
 /// A replica that runs has a task for each tick. A thread without one for this time may end.
 const IDLE_TIME: Duration = Duration::from_secs(60);
@@ -28,7 +26,6 @@ pub(super) struct WorkerThreads {
     /// `None` on a node without a disk.
     snapshot_writer: Option<SnapshotWriter>,
     any_finished: Arc<Notify>,
-    inline_tasks: Option<Arc<InlineTasks>>,
 }
 
 /// The thread ends after this is dropped.
@@ -43,35 +40,10 @@ struct WorkerThread {
 }
 
 impl WorkerThread {
-    fn take_next(&mut self) -> Option<Box<StartedTask>> {
-        let task = self.next.take()?;
-        Some(Box::new(StartedTask {
-            task,
-            thread: self.tasks.clone(),
-            outlet: Arc::clone(&self.outlet),
-        }))
-    }
-
     fn dispatch(&mut self) {
-        if let Some(task) = self.take_next() {
-            task.hand_over();
-        }
-    }
-}
-
-struct StartedTask {
-    task: Box<Task>,
-    thread: SyncSender<Box<Task>>,
-    outlet: Arc<Outlet>,
-}
-
-impl InlineTask for StartedTask {
-    fn run(self: Box<Self>) {
-        self.outlet.run(self.task);
-    }
-
-    fn hand_over(self: Box<Self>) {
-        if let Err(unsent) = self.thread.send(self.task) {
+        if let Some(task) = self.next.take()
+            && let Err(unsent) = self.tasks.send(task)
+        {
             self.outlet.run(unsent.0);
         }
     }
@@ -82,12 +54,11 @@ struct Outlet {
     results: SyncSender<Box<Task>>,
     has_finished: AtomicBool,
     any_finished: Arc<Notify>,
-    task_time: UsualTime,
 }
 
 impl Outlet {
     fn run(&self, mut task: Box<Task>) {
-        self.task_time.measure(|| task.run());
+        task.run();
         // The flag comes first, because the machine may start the next task as soon as it has this
         // one.
         self.has_finished.store(true, Ordering::Release);
@@ -98,10 +69,9 @@ impl Outlet {
 }
 
 impl WorkerThreads {
-    pub(super) fn new(logs: Option<&GroupLogs>, inline_tasks: Option<Arc<InlineTasks>>) -> Self {
+    pub(super) fn new(logs: Option<&GroupLogs>) -> Self {
         WorkerThreads {
             snapshot_writer: logs.map(SnapshotWriter::new),
-            inline_tasks,
             ..WorkerThreads::default()
         }
     }
@@ -118,7 +88,6 @@ impl WorkerThreads {
             results: sender,
             has_finished: AtomicBool::new(false),
             any_finished,
-            task_time: UsualTime::default(),
         });
         let own = Arc::clone(&outlet);
         let builder = std::thread::Builder::new().name(format!("group-{group}"));
@@ -136,21 +105,7 @@ impl WorkerThreads {
         }
     }
 
-    /// Runs the started tasks inline if they fit into the budget. The code of an application always
-    /// runs on its own thread.
-    pub(super) fn add_inline_tasks(&self, budget: &mut InlineBudget) {
-        let Some(inline_tasks) = &self.inline_tasks else {
-            return;
-        };
-        for (group, thread) in self.threads().iter_mut() {
-            if thread.next.is_some() && group.has_records() && budget.take(&thread.outlet.task_time)
-            {
-                inline_tasks.add(thread.take_next().expect("it has a task"));
-            }
-        }
-    }
-
-    /// Passes the other started tasks to their threads.
+    /// Passes the started tasks to their threads.
     pub(super) fn dispatch(&self) {
         self.threads().values_mut().for_each(WorkerThread::dispatch);
     }
@@ -192,12 +147,6 @@ impl Workers for WorkerThreads {
             .get_mut(&group)
             .expect("the machine has started a task");
         thread.dispatch();
-        // No inline task begins while the driver waits here.
-        if let Some(inline_tasks) = &self.inline_tasks
-            && !thread.outlet.has_finished.load(Ordering::Acquire)
-        {
-            inline_tasks.hand_over_waiting();
-        }
         let task = thread.results.recv().expect("the outlet has a sender");
         thread.idle_since = Some(Instant::now());
         task

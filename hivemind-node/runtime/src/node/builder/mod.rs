@@ -27,7 +27,6 @@ use super::Node;
 use super::error::NodeStartError;
 use super::identity_setup::{FirstCertificate, IdentitySource, StorageLocation};
 use crate::commands::Commands;
-use crate::driver::InlineTasks;
 use crate::enroll::JoinToken;
 use crate::event_queue::DEFAULT_MAX_BYTES;
 use crate::seeds::{DEFAULT_PORT, Seed};
@@ -73,7 +72,6 @@ pub struct NodeBuilder {
     settings: Settings,
     transport_settings: TransportSettings,
     protocol_runtime: Option<Handle>,
-    pub(crate) inline_tasks: Option<Arc<InlineTasks>>,
     max_queue_bytes: u64,
     keeps_silent_instances: bool,
     copy_prefixes: CopyPrefixes,
@@ -127,7 +125,6 @@ impl NodeBuilder {
             settings: Settings::default(),
             transport_settings: TransportSettings::default(),
             protocol_runtime: None,
-            inline_tasks: None,
             max_queue_bytes: DEFAULT_MAX_BYTES,
             keeps_silent_instances: true,
             copy_prefixes: CopyPrefixes::default(),

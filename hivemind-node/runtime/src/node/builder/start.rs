@@ -361,7 +361,7 @@ impl NodeBuilder {
             keys: profile.identity.keys().clone(),
             seed,
         };
-        let mut driver = match Driver::new(startup, storage, self.inline_tasks.take()) {
+        let mut driver = match Driver::new(startup, storage) {
             Ok(driver) => driver,
             Err(error) => {
                 drop(incoming);
