@@ -28,7 +28,7 @@ def three_voters_that_do_not_compare(programs: Path) -> Iterator[Cluster]:
         for feature in first.api("features")["features"]:
             if not feature["enabled"] and feature["name"] != FEATURE:
                 first.hivemind("features", "release", feature["name"])
-                first.hivemind("features", "enable", feature["name"])
+                first.hivemind("features", "enable", feature["name"], "--yes")
         assert all(feature["enabled"] == (feature["name"] != FEATURE) for feature in first.api("features")["features"])
         yield cluster
 

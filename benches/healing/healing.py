@@ -76,7 +76,7 @@ def large() -> Figures:
         wait_until("the others write", lambda: first.request("PUT", "/api/v1/kv/alone", 1))
         fill(first, "kv", range(450_000, 550_000), 1_000)
         fill(first, "log", range(25_000), 4_000, keys=100)
-        first.hivemind("kv", "delete", "--prefix", "k0")
+        first.hivemind("kv", "delete", "--prefix", "k0", "--yes")
         revision = first.metric("region_revision")
         with Writer(first):
             last.start()
@@ -134,10 +134,10 @@ def background() -> Figures:
         voters = cluster.voters
         create(voters[0], "versions", True)
         fill(voters[0], "versions", range(440_000), 256, keys=40_000)
-        yield during(voters, "fewer versions of 40,000 keys", "versions", "stream", "set", "versions", "--versions", "2")
+        yield during(voters, "fewer versions of 40,000 keys", "versions", "stream", "set", "versions", "--versions", "2", "--yes")
         create(voters[0], "million", True)
         fill(voters[0], "million", range(1_000_000), 256)
-        yield during(voters, "deleting a million keys", "million", "kv", "delete", "--prefix", "k", "--table", "million")
+        yield during(voters, "deleting a million keys", "million", "kv", "delete", "--prefix", "k", "--table", "million", "--yes")
 
 
 ROWS: dict[str, Callable[[argparse.Namespace], Figures]] = {

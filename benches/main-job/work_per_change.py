@@ -151,9 +151,9 @@ def https_names() -> Figures:
         until(lambda: all(nginx.config.read_text().count('server_name "site') >= 400 for nginx in proxies.values()))
         time.sleep(5)
         before = used()
-        verbs = ["drain", "resume"] * 2
+        verbs = [["drain", "--allow-outage"], ["resume"]] * 2
         for verb in verbs:
-            changing.hivemind("service", verb, "web")
+            changing.hivemind("service", *verb, "web")
             time.sleep(4)
         plain, resolver = ((after - start) / len(verbs) for start, after in zip(before, used(), strict=True))
     yield f"a change beside 200 HTTPS names: {plain:.2f} CPU s on a proxy, {resolver:.2f} with resolver", resolver < plain

@@ -104,7 +104,7 @@ class Hivemind(System):
         return {"join": '"joined"', "crash": '"left"', "event": '"type":"drain'}
 
     def send_event(self, number: int) -> None:
-        self.nodes[0].hivemind("drain", name(number))
+        self.nodes[0].hivemind("drain", name(number), "--allow-outage")
 
     def member_count(self) -> int:
         return len(self.nodes[0].api("members")["members"])

@@ -141,7 +141,7 @@ def take_lock(fleet: Fleet) -> Callable[[int], object]:
 
 def flap(host: Host, service: str) -> Callable[[int], object]:
     host.hivemind("service", "create", service, "--port", "8080")
-    return lambda tick: host.hivemind("service", "resume" if tick % 2 else "drain", service)
+    return lambda tick: host.hivemind("service", *(["resume"] if tick % 2 else ["drain", "--allow-outage"]), service)
 
 
 def register(fleet: Fleet) -> Callable[[int], object]:
@@ -175,7 +175,7 @@ def follows_the_shore(fleet: Fleet) -> Figure:
     """A ship that has stopped listening would be cheap too."""
     drained = fleet.oslo.dns
     expected = addresses(host for site in [fleet.ship, *fleet.ashore] for host in site.hosts) - {drained.address}
-    drained.hivemind("service", "drain", "web")
+    drained.hivemind("service", "drain", "web", "--allow-outage")
     seconds = wait_until("the ship follows", lambda: all(host.addresses_of("web.service.hive") == expected for host in fleet.ship.hosts))
     return f"afterwards, a drain ashore reaches all DNS servers aboard: {seconds:.1f} s", seconds <= 10
 
@@ -227,10 +227,10 @@ def refused(fleet: Fleet, seconds: int) -> Figures:
     fleet.start()
     cut_and_queue(fleet)
     for _ in range(2):
-        fleet.change("ca", "rotate")
+        fleet.change("ca", "rotate", "--yes")
         # The other hosts get their new certificates meanwhile.
         time.sleep(SETTLE_SECONDS)
-        fleet.change("ca", "retire", "--now")
+        fleet.change("ca", "retire", "--now", "--yes")
     ship.link.is_cut = False
     # The first handshakes are paid once, so they do not extend to a day.
     ship.link.bytes_by_peer.clear()

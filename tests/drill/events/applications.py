@@ -56,8 +56,9 @@ class ApplicationFlaps(ApplicationEvent):
             time.sleep(FLAP)
         # Otherwise, the repaired instance stays out for minutes.
         costs.absence_of([self.instance])
-        for verb in ("drain", "resume"):
-            company.machines[self.instance.host].hivemind("service", verb, self.instance.service.name)
+        machine = company.machines[self.instance.host]
+        machine.hivemind("service", "drain", self.instance.service.name, "--allow-outage")
+        machine.hivemind("service", "resume", self.instance.service.name)
 
 
 @contextlib.contextmanager

@@ -139,7 +139,7 @@ class Rotation(Event):
             authority = machine.api("ca")
             return "former" in authority and authority["issued_own_certificate"]
 
-        company.administer("ca", "rotate")
+        company.administer("ca", "rotate", "--yes")
         until(lambda: all(map(has_renewed, [*company.machines.values(), *company.stock_hosts])))
-        company.administer("ca", "retire", "--now")
+        company.administer("ca", "retire", "--now", "--yes")
         company.credential(DEPLOYER).write_text(company.administer("credential", "rotate", DEPLOYER, "--overlap", "0s"))

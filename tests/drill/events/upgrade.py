@@ -38,7 +38,7 @@ class Upgrade(Event):
         # A host can downgrade until a new feature is enabled.
         for programs in (company.release, PROGRAMS):
             self._install(company, costs, hosts[-1], programs)
-        company.administer("features", "enable", "--all")
+        company.administer("features", "enable", "--all", "--yes")
         until(lambda: all(feature["enabled"] for feature in company.founder.api("features")["features"]))
 
     def _disturb(self, company: Company, costs: Costs, new: Host, old: Host) -> None:

@@ -2,7 +2,6 @@
 
 import contextlib
 import random
-import re
 import time
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -184,7 +183,7 @@ class MissedRollouts(MachineEvent):
 
 
 class Drain(MachineEvent):
-    """The operator drains the primary by mistake, reads the warning, and switches over. Then the applications there restart."""
+    """The operator tries to drain the primary, is refused, and switches over. Then the applications there restart."""
 
     kind = "drain"
     durations = (25,)
@@ -194,19 +193,15 @@ class Drain(MachineEvent):
         name = self.subject
         costs.reloads_for(self.layout.instances_on(self.host))
         cluster.switch_over([name])
-        with costs.meanwhile(Loss.INSTANCE, self.layout.instances_of(PRIMARY)):
-            output = cluster.hivemind("drain", name, "--reason", "maintenance").expect()
-            cluster.switch_over(cluster.replicas()[:1])
-        second_output = cluster.hivemind("drain", name, "--wait").expect()
+        refusal = cluster.hivemind("drain", name, "--reason", "maintenance").expect(1)
+        assert "primary" in refusal, f"the refusal does not name the tag: {refusal}"
+        cluster.switch_over(cluster.replicas()[:1])
+        cluster.hivemind("drain", name, "--reason", "maintenance", "--wait").expect()
         # A drain does not wait for requests in progress.
         self.last()
         with unchecked_warm_up(costs, self.host):
             cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
         cluster.hivemind("resume", name).expect()
-        has_warned = re.search(r"warning.*\bprimary\b", output)
-        cluster.figures.append(f"{self}: the drain of the primary has {'warned' if has_warned else 'NOT warned'}")
-        assert has_warned, f"the drain does not warn of the tag `primary`: {output}"
-        assert "primary" not in second_output, f"the drain of a replica warns: {second_output}"
 
 
 class Reboot(MachineEvent):

@@ -433,7 +433,7 @@ story("stored markup stays text on each page, and passwords stay hidden", "#/ove
   await send("POST", "api/v1/streams/events/records", {
     records: [{ subject: "voter1.event.syslogforwarding.x", text: JSON.stringify({ message: markup, program: markup }) }],
   });
-  await tool("drain", "db1", "--reason", markup);
+  await tool("drain", "db1", "--allow-outage", "--reason", markup);
   await tool("kv", "set", markup, markup);
   const marked = [
     "overview",

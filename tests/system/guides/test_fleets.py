@@ -24,7 +24,7 @@ def test_hosts_with_the_same_files_join_by_themselves_and_nothing_warns() -> Non
 
 def assert_only_a_stop_ends_an_ephemeral_membership(reader: Reader) -> None:
     reader.sh("web1", "systemctl stop hivemind; rm -r /var/lib/hivemind")
-    reader.sh("eu1", "hivemind member delete web1 < /dev/null")
+    reader.sh("eu1", "hivemind member delete web1 --yes")
     reader.sh("eu1", "hivemind token create --ephemeral > /run/shared/token")
     reader.sh("web1", "cat /run/shared/token > /etc/hivemind/join-token; systemctl start hivemind")
     reader.wait("web1", "hivemind members", "web1")

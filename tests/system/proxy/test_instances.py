@@ -127,7 +127,7 @@ def test_a_proxy_that_cannot_load_a_change_fails_a_drain(proxies: Proxies) -> No
     other_site.write_text("mistake;")
     try:
         with pytest.raises(CommandError, match="status 4"):
-            proxies.founder.hivemind("service", "drain", "shop", "--wait")
+            proxies.founder.hivemind("service", "drain", "shop", "--wait", "--allow-outage")
         until(lambda: outdated() == [{"host": "h2", "services": ["shop"]}])
     finally:
         other_site.unlink()

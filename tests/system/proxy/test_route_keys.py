@@ -221,7 +221,7 @@ def test_a_route_that_loses_its_service_is_critical_unless_that_is_drained(proxi
         return {severity for _, severity in problems(proxies, "the service `web`")}
 
     publish(proxies)
-    proxies.founder.hivemind("service", "drain", "web")
+    proxies.founder.hivemind("service", "drain", "web", "--allow-outage")
     until(lambda: severities() == {"warning"})
     proxies.founder.hivemind("service", "resume", "web")
     until(lambda: not severities())
