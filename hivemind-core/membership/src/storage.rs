@@ -195,6 +195,7 @@ pub fn operator_change_key(index: u64) -> Bytes {
 /// feature refuses that number.
 pub fn stored_format(state: &ClusterState) -> u32 {
     let format_of = |name: &FeatureName| match name.as_str() {
+        feature::V0_2_0 => 7,
         feature::V0_1_5 => 6,
         feature::V0_1_4 => 5,
         feature::V0_1_3 => 4,

@@ -84,6 +84,9 @@ pub const V0_1_4: &str = "v0-1-4";
 /// All formats, messages and rules that version 0.1.4 does not know.
 pub const V0_1_5: &str = "v0-1-5";
 
+/// All formats, messages and rules that version 0.1.5 does not know.
+pub const V0_2_0: &str = "v0-2-0";
+
 /// The features up to version 0.1.2. The length is a part of the type, so this list cannot grow.
 #[deprecated(
     since = "0.1.3",
@@ -134,6 +137,7 @@ pub const ALL: &[(&str, &str)] = &[
     (V0_1_3, "all that version 0.1.2 cannot read"),
     (V0_1_4, "all that version 0.1.3 cannot read"),
     (V0_1_5, "all that version 0.1.4 cannot read"),
+    (V0_2_0, "all that version 0.1.5 cannot read"),
 ];
 
 /// The name of a feature. It has the same alphabet as a section kind.

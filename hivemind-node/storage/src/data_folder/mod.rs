@@ -21,7 +21,7 @@ use crate::error::{OpenError, WriteError};
 pub(super) const FIRST_FORMAT: u32 = 1;
 /// The highest [format](hivemind_core::storage::stored_format) that this version reads. A release
 /// with a new feature needs the next number for it.
-pub(super) const FORMAT: u32 = 6;
+pub(super) const FORMAT: u32 = 7;
 const FORMAT_PREFIX: &str = "hivemind data folder, format ";
 const FORMAT_FILE: &str = "format";
 /// The file that [`lock_folder`] locks. It contains the id of the process.
