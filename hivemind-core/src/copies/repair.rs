@@ -143,7 +143,10 @@ impl RegionCopies {
         // Without a spare host, the cluster would soon demote a second voter, to have an odd
         // number.
         let has_spare = running_others(state, host, |member| member.voter_eligible)
-            >= host.settings.control.voters;
+            >= state
+                .voters()
+                .count()
+                .max(host.settings.control.min_voters());
         let mut profile = host.own.profile.clone();
         profile
             .roles

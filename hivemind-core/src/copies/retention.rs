@@ -432,7 +432,7 @@ fn is_held_by_group(label: &CopyLabel, state: &ClusterState, host: &HostView<'_>
     let has_two_copies =
         state.voters().count() > 1 || host.groups.overview().runs(GLOBAL).is_some();
     label.history == state.epoch().history()
-        && (has_two_copies || host.settings.control.voters == 1)
+        && (has_two_copies || host.settings.control.min_voters() == 1)
 }
 
 /// Whether a recovery that continues the generation of this node has all records that this node has

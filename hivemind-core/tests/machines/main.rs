@@ -61,6 +61,7 @@ mod state_machine_copies;
 mod state_machine_hosts;
 mod timing;
 mod unknown_data;
+mod vote_count;
 mod vote_spread;
 mod voter_outages;
 mod voter_survey;

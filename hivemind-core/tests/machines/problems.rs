@@ -162,7 +162,7 @@ fn a_dead_host_a_dead_voter_and_a_lost_quorum_are_one_problem_each() {
 #[test]
 fn the_services_of_a_lost_site_are_one_problem_before_and_after_its_mark() {
     let mut net = Network::new();
-    net.settings.control.voters = 1;
+    net.settings.control.voters = Some(1);
     net.start_in_site("v1", NodeKind::VotingSubscriber, &[], "a", false);
     for host in ["b1", "b2"] {
         net.start_in_site(host, NodeKind::Host, &["v1"], "b", false);

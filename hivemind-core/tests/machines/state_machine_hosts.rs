@@ -86,7 +86,7 @@ pub(crate) fn has_problem(net: &Network, at: &str, text: &str) -> bool {
 #[test]
 fn the_state_machine_of_the_first_node_follows_the_voters_of_the_cluster() {
     let mut net = Content::StateMachine.network();
-    net.settings.control.voters = 5;
+    net.settings.control.voters = Some(5);
     let mut net = programs_in(net);
     assert_voters(&net, &PROGRAMS);
     for name in ["p4", "p5"] {

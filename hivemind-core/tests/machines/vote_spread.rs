@@ -31,6 +31,7 @@ fn start(net: &mut Network, names: &[&str], kind: NodeKind) {
 fn cluster(first: [&str; 3]) -> Network {
     let mut net = Network::new();
     net.has_region = true;
+    net.settings.control.voters = Some(3);
     start(&mut net, &first, NodeKind::RegionVoter);
     commit(
         &mut net,

@@ -129,9 +129,9 @@ pub struct RaftSettings {
 /// The control plane.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ControlSettings {
-    /// The maximum number of members that follow the Raft log. Default 3. An odd number of them
-    /// vote; a remaining one is a learner. See [`ControlSettings::voters_among`].
-    pub voters: usize,
+    /// The maximum number of members that follow the Raft log. An odd number of them vote; a
+    /// remaining one is a learner. By default, up to five follow it, and three voters are enough.
+    pub voters: Option<usize>,
     /// The leader replaces a voter or learner that has not responded for this time, if another
     /// member is eligible. If an even number of voters remains for this time, one becomes a
     /// learner. Default 30 s. Higher: tolerates longer pauses. Lower: restores fault tolerance
@@ -378,10 +378,9 @@ pub fn odd_voters(count: usize) -> usize {
 }
 
 impl ControlSettings {
-    /// The number of voters among `eligible` members: the largest odd number that exceeds neither
-    /// `eligible` nor [`ControlSettings::voters`].
-    pub fn voters_among(&self, eligible: usize) -> usize {
-        odd_voters(self.voters.min(eligible))
+    /// The number of voters that a cluster should have at least. Fewer are a problem.
+    pub fn min_voters(&self) -> usize {
+        self.voters.unwrap_or(3).max(1)
     }
 }
 
@@ -410,7 +409,7 @@ impl Default for RaftSettings {
 impl Default for ControlSettings {
     fn default() -> Self {
         ControlSettings {
-            voters: 3,
+            voters: None,
             replace_after: Duration::from_secs(30),
             max_state_bytes: 48 << 20,
             leader_heartbeat_interval: Duration::from_millis(500),

@@ -187,7 +187,7 @@ impl Cluster {
 
 fn settings(voters: u16) -> Settings {
     let mut settings = Settings::one_machine();
-    settings.control.voters = usize::from(voters);
+    settings.control.voters = Some(usize::from(voters));
     settings
 }
 

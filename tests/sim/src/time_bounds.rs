@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use hivemind_core::settings::Settings;
 
+use crate::checkers::voter_limit;
+
 /// After this time a connection to a dead process is given up. It equals
 /// `FaultProfile::idle_timeout`, the longest in the simulator.
 pub const CONNECTION_TIMEOUT: Duration = Duration::from_secs(30);
@@ -95,7 +97,7 @@ impl<'a> TimeBounds<'a> {
 
     /// L1: time until the wanted number of members vote, if enough members can.
     pub fn voters(&self) -> Duration {
-        let wanted = u32::try_from(self.settings.control.voters.max(1)).expect("a small number");
+        let wanted = u32::try_from(voter_limit(&self.settings.control)).expect("a small number");
         self.removal() + self.settings.raft.proposal_timeout * 2 * wanted
     }
 

@@ -155,7 +155,7 @@ fn a_leader_that_hears_no_voter_is_replaced() {
 #[test]
 fn a_group_of_five_keeps_its_leader_if_two_voters_do_not_hear_it() {
     let mut net = Network::new();
-    net.settings.control.voters = 5;
+    net.settings.control.voters = Some(5);
     net.bootstrap("v1", NodeKind::Voter);
     for name in ["v2", "v3", "v4", "v5"] {
         net.start(name, NodeKind::Voter, &["v1"]);

@@ -94,7 +94,7 @@ fn node_settings() -> Vec<Setting> {
         Setting::new(
             "voter",
             false,
-            "Whether this node may become a voter. The cluster keeps three voters.",
+            "Whether this node may become a voter. The cluster keeps three or five voters.",
         ),
         Setting::new(
             "regions",
@@ -189,8 +189,8 @@ fn http_settings() -> Vec<Setting> {
         ),
         Setting::new(
             "max_rate",
-            200,
-            "Requests per second from one address or IPv6 /64, and twice as many at once. Loopback has a limit only if this is set, and the Unix socket never. 1 to 1000000.",
+            0,
+            "Requests per second from one address or IPv6 /64, and twice as many at once. The Unix socket has no limit. 0: only remote requests that lack a valid credential have one, of 200.",
         ),
         Setting::new(
             "park_web_hooks_after",

@@ -121,7 +121,7 @@ impl TestClusterOptions {
     /// # Errors
     /// [`TestClusterError::Folder`], [`TestClusterError::Authority`].
     pub fn without_nodes(mut self) -> Result<TestCluster, TestClusterError> {
-        self.settings.control.voters = usize::from(self.voters);
+        self.settings.control.voters = Some(usize::from(self.voters));
         TestCluster::empty(self)
     }
 }

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeId;
 use hivemind_core::machine::{Machine, Phase, Status};
-use hivemind_core::settings::{ControlSettings, Settings};
+use hivemind_core::settings::{ControlSettings, Settings, odd_voters};
 use hivemind_core::time::Time;
 use hivemind_core::wire::command::VoterOverride;
 use hivemind_core::wire::event::VotingStatus;
+use hivemind_core::wire::feature::V0_2_0;
 
 use super::{Invariant, Violation};
 use crate::network::Slot;
@@ -343,13 +344,28 @@ fn voter_problem(
         .count();
     // An even number may remain for a while, for example if a voter left that no member can
     // replace.
-    let min = settings.voters_among(available).min(available);
-    let max = available.min(settings.voters + added);
+    let limit = voter_limit(settings);
+    // Five votes need the feature, and must not make the cluster depend on one site.
+    let has_sites = cluster_state
+        .eligible()
+        .any(|node| cluster_state.site_of(node).is_some());
+    let expected = if cluster_state.has_feature(V0_2_0) && !has_sites {
+        limit
+    } else {
+        settings.min_voters()
+    };
+    let min = odd_voters(expected.min(available)).min(available);
+    let max = available.min(limit + added);
     if (min..=max).contains(&voting) {
         None
     } else {
         problem(format!("{min} to {max} of {available} members should vote"))
     }
+}
+
+/// Returns the number of voters that a cluster with enough candidates has.
+pub fn voter_limit(settings: &ControlSettings) -> usize {
+    settings.voters.unwrap_or(5)
 }
 
 /// Returns the operators' voter overrides, as the leader knows them.

@@ -50,7 +50,7 @@ pub use equal_copies::{DifferenceReport, EqualCopiesChecker, group_by_content};
 pub use event_history::{CommittedEvent, EventHistory};
 pub use event_order::EventOrderChecker;
 pub use eviction::{EvictionChecker, Liveness, STABLE_PERIOD};
-pub use health::{HealthChecker, voter_overrides};
+pub use health::{HealthChecker, voter_limit, voter_overrides};
 pub use intact_copies::{IntactCopiesChecker, incomplete_copy};
 pub(crate) use intact_copies::{opened_on, state_of};
 pub use journal::JournalChecker;

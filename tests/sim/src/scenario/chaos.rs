@@ -21,6 +21,7 @@ use hivemind_core::time::Time;
 use hivemind_core::wire::command::VoterOverride;
 
 use super::ScenarioRun;
+use crate::checkers::voter_limit;
 use crate::checkers::{Violation, voter_overrides};
 use crate::clients::Clients;
 use crate::fault_profile::FaultProfile;
@@ -91,7 +92,7 @@ impl ChaosSetup {
         let settings = random_settings(&mut rng);
         let voters = 3 + to_u32(rng.below(5));
         ChaosSetup {
-            voters: voters.max(to_u32(settings.control.voters as u64)),
+            voters: voters.max(to_u32(voter_limit(&settings.control) as u64)),
             profile: random_profile(profile, &mut rng),
             settings,
         }
@@ -148,8 +149,9 @@ fn random_settings(rng: &mut Rng) -> Settings {
     if rng.below(3) == 0 {
         settings.configs.batch_bytes = 600;
     }
-    if rng.below(4) == 0 {
-        settings.control.voters = 5;
+    // Three voters leave more spare candidates than the default of five.
+    if rng.below(4) > 0 {
+        settings.control.voters = Some(3);
     }
     if rng.below(4) > 0 {
         let max_members = 8 + 4 * rng.below(5) as u16;
@@ -282,7 +284,7 @@ impl ScenarioRun<'_> {
                 .is_some_and(|id| overrides.get(&id) == Some(&VoterOverride::Never))
         };
         let voters = self.slots(|node| node.kind == NodeKind::Voter && !is_excluded(node));
-        if voters.len() <= self.settings().control.voters || self.rng.below(2) == 0 {
+        if voters.len() <= voter_limit(&self.settings().control) || self.rng.below(2) == 0 {
             return Ok(());
         }
         let Some(&slot) = self.rng.sample(&voters, 1).first() else {

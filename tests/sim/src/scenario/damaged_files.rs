@@ -63,7 +63,7 @@ pub(super) fn setup(seed: u64, mut profile: FaultProfile) -> ChaosSetup {
         _ => 3,
     };
     let mut settings = Settings::default();
-    settings.control.voters = voters as usize;
+    settings.control.voters = Some(voters as usize);
     settings.raft.snapshot_entries = 2 << rng.below(4);
     // With slow disks, the clients write too little to reach the limits of the streams.
     if rng.below(4) > 0 {

@@ -51,7 +51,7 @@ pub(super) fn setup(seed: u64, mut profile: FaultProfile) -> ChaosSetup {
     let mut rng = Rng::new(seed ^ 0x51C4_0000_0000_0000);
     let voters = if rng.below(6) == 0 { 5 } else { 3 };
     let mut settings = Settings::default();
-    settings.control.voters = voters as usize;
+    settings.control.voters = Some(voters as usize);
     settings.raft.snapshot_entries = 1 << rng.below(3);
     // With slow disks, the clients write too little to fill files.
     profile.max_write_time = profile

@@ -150,7 +150,7 @@ impl World {
                     Incident::VoterReplacement,
                     u64::from(self.had_enough_voters),
                 );
-                self.had_enough_voters |= voters >= self.shared.settings.control.voters;
+                self.had_enough_voters |= voters >= self.shared.settings.control.min_voters();
             }
             _ => {}
         }

@@ -27,6 +27,7 @@ use std::time::Duration;
 use hivemind_raft::PendingTimer;
 use hivemind_types::ids::{GroupId, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
+use hivemind_types::settings::odd_voters;
 use hivemind_types::time::Time;
 use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
@@ -46,6 +47,7 @@ use super::health::follower_health::FollowerHealth;
 use super::health::uptimes::Uptimes;
 use super::output::Output;
 use super::planning::region_planner::RegionPlanner;
+use super::planning::vote_count;
 use super::planning::voter_planner::{Step, VoterPlanner};
 use super::state::member_updates;
 use crate::context::Context;
@@ -580,11 +582,12 @@ impl Leader {
             .blockers()
             .chain(ending)
             .chain(state.voters.excluded(cluster_state));
+        let max_members = vote_count::max_members(state, &ctx.settings.control);
         Some(VoterPlanner {
             state,
             node: group.node(),
-            max_members: ctx.settings.control.voters.max(1),
-            max_voters: ctx.settings.control.voters_among(usize::MAX),
+            max_members,
+            max_voters: odd_voters(max_members),
             to_demote: to_demote.filter(|node| !holds_last_ca_key(node)).collect(),
             urgent: self
                 .blocked

@@ -2,5 +2,6 @@
 //! change; the leader proposes it.
 
 pub(super) mod region_planner;
+pub(super) mod vote_count;
 mod vote_spread;
 pub(super) mod voter_planner;

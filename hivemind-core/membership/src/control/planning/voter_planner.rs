@@ -31,8 +31,7 @@ use crate::control::state::ReplicatedState;
 pub(crate) struct VoterPlanner<'a> {
     pub(crate) state: &'a ReplicatedState,
     pub(crate) node: NodeId,
-    /// The maximum number of voters and learners:
-    /// [`ControlSettings::voters`](hivemind_types::settings::ControlSettings::voters).
+    /// The [maximum number](super::vote_count) of voters and learners.
     pub(crate) max_members: usize,
     /// The maximum number of voters, which is odd.
     pub(crate) max_voters: usize,

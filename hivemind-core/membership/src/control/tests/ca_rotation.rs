@@ -208,7 +208,7 @@ fn trusted_cas_are_in_snapshots_and_in_every_slice() {
 #[test]
 fn the_only_holder_of_the_ca_key_is_not_demoted() {
     let mut settings = Settings::default();
-    settings.control.voters = 3;
+    settings.control.voters = Some(3);
     let mut net = Network::of(1, 4, settings);
     let leave = ControlOperation::Leave {
         node: V2,

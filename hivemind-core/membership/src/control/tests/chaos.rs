@@ -25,7 +25,7 @@ struct ChaosStats {
 /// all acknowledged commands.
 fn chaos(seed: u64, voters: u64) -> (Network, ChaosStats) {
     let mut settings = Settings::default();
-    settings.control.voters = usize::try_from(voters).unwrap();
+    settings.control.voters = Some(usize::try_from(voters).unwrap());
     settings.raft.snapshot_entries = 16;
     let mut net = Network::of(seed, voters, settings);
     let mut rng = Rng::new(seed ^ 0xc4a05);

@@ -62,7 +62,7 @@ fn a_follower_forwards_a_proposal_and_returns_its_outcome() {
 #[test]
 fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
     let mut settings = Settings::default();
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     let mut net = Network::of(1, 2, settings);
     let id = net.id(V2);
     let proposal = hivemind_types::wire::command::Proposal {
@@ -89,7 +89,7 @@ fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
 #[test]
 fn a_proposal_in_the_name_of_another_member_is_dropped() {
     let mut settings = Settings::default();
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     let mut net = Network::of(1, 3, settings);
     let id = net.id(V3);
     let proposal = hivemind_types::wire::command::Proposal {
@@ -153,7 +153,7 @@ fn a_proposal_without_an_answer_times_out() {
 fn more_proposals_than_the_limit_are_refused_as_busy() {
     let mut settings = Settings::default();
     settings.raft.max_proposals = 4;
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     let mut net = Network::of(1, 1, settings);
     let ids: Vec<_> = (0..6)
         .map(|nonce| net.propose(V1, signed(request(&format!("a{nonce}"), nonce))))

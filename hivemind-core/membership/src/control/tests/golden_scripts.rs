@@ -229,7 +229,7 @@ impl Script {
             }
             ["bootstrap", "max-voters", count] => {
                 let mut settings = Settings::default();
-                settings.control.voters = count.parse().unwrap();
+                settings.control.voters = Some(count.parse().unwrap());
                 self.net = Some(Network::with_settings(1, settings));
             }
             ["voters", voters, "of", count, "quietly"] => {

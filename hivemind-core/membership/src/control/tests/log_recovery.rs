@@ -188,16 +188,16 @@ fn acknowledgements_and_votes_wait_for_the_disk() {
 #[test]
 fn the_only_voter_sends_nothing_before_its_term_is_durable() {
     let mut settings = Settings::default();
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     let mut net = Network::of(1, 2, settings);
-    net.settings.control.voters = 2;
+    net.settings.control.voters = Some(2);
     net.until(LONG, "v2 is a learner and follows", |net| {
         net.node(V2)
             .control
             .as_ref()
             .is_some_and(|control| control.cluster_state().is_some())
     });
-    net.settings.control.voters = 1;
+    net.settings.control.voters = Some(1);
     net.crash(V1);
     net.disk_latency = (Duration::from_millis(400), Duration::from_millis(401));
     net.restart(V1);

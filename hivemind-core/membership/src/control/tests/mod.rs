@@ -28,7 +28,7 @@ mod voter_overrides;
 
 fn with_voters(count: usize) -> hivemind_types::settings::Settings {
     let mut settings = hivemind_types::settings::Settings::default();
-    settings.control.voters = count;
+    settings.control.voters = Some(count);
     settings
 }
 

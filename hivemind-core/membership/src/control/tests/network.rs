@@ -13,7 +13,7 @@ use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{ClusterId, Index, NodeId, ProposalId};
 use hivemind_types::rng::Rng;
-use hivemind_types::settings::Settings;
+use hivemind_types::settings::{Settings, odd_voters};
 use hivemind_types::time::Time;
 use hivemind_types::wire::event::LogEvent;
 
@@ -307,15 +307,14 @@ impl Network {
     /// A cluster with `count` voters from v1 on. The leader is v1.
     pub(super) fn of_voters(seed: u64, count: u64) -> Network {
         let mut settings = Settings::default();
-        settings.control.voters = usize::try_from(count).unwrap();
+        settings.control.voters = Some(usize::try_from(count).unwrap());
         Network::of(seed, count, settings)
     }
 
     /// A cluster with `count` members from v1 on, and as many voters as configured.
     pub(super) fn of(seed: u64, count: u64, settings: Settings) -> Network {
-        let voters = settings
-            .control
-            .voters_among(usize::try_from(count).unwrap());
+        let eligible = usize::try_from(count).unwrap();
+        let voters = odd_voters(settings.control.min_voters().min(eligible));
         let mut net = Network::with_settings(seed, settings);
         for number in 2..=count {
             net.join(&format!("v{number}"));

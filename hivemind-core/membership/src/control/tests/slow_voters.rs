@@ -274,7 +274,7 @@ fn the_replicated_state_has_a_maximum_size() {
 fn a_leader_is_elected_although_all_disks_are_slow() {
     for seed in seeds(8) {
         let mut settings = Settings::default();
-        settings.control.voters = 3;
+        settings.control.voters = Some(3);
         let mut net = Network::of(seed, 3, settings);
         net.disk_latency = (Duration::from_millis(450), Duration::from_millis(550));
         for _ in 0..3 {

@@ -69,7 +69,7 @@ fn large_request(number: u64) -> JoinRequest {
 /// A voter and another eligible member, with a state that exceeds one frame.
 fn network_with_large_state() -> Network {
     let mut settings = Settings::default();
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     settings.raft.snapshot_entries = 100_000;
     let mut net = Network::of(1, 2, settings);
     for number in 1000..1240 {
@@ -365,7 +365,7 @@ fn a_crash_during_a_snapshot_keeps_the_previous_one() {
 /// A voter that has committed 40 events, and the number of Raft entries on its disk.
 fn with_history(snapshot_entries: u64, compact_after_events: u64) -> (Network, usize) {
     let mut settings = Settings::default();
-    settings.control.voters = 1;
+    settings.control.voters = Some(1);
     settings.raft.snapshot_entries = snapshot_entries;
     settings.control.compact_after_events = compact_after_events;
     let mut net = Network::of(1, 1, settings);

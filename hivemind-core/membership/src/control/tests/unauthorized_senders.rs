@@ -228,7 +228,7 @@ fn a_disconnected_voter_learns_of_new_voters_from_its_view() {
 #[test]
 fn a_member_that_an_unapplied_entry_adds_is_accepted() {
     let mut net = of(5);
-    net.settings.control.voters = 4;
+    net.settings.control.voters = Some(4);
     net.until(LONG, "v3 has the entry", |net| {
         net.control(V3).group.is_added_by_log(V4)
     });

@@ -138,7 +138,7 @@ fn an_evicted_voter_is_demoted_and_its_key_is_revoked() {
 fn a_disconnected_voter_learns_of_its_demotion_from_its_view() {
     let mut net = Network::of_voters(1, 3);
     net.partition(&[V3], &[V1, V2]);
-    net.settings.control.voters = 1;
+    net.settings.control.voters = Some(1);
     net.until(LONG, "v3 is demoted", |net| net.voters(V1) == [V1]);
     net.cut.clear();
     net.run(Duration::from_secs(2));
@@ -156,7 +156,7 @@ fn a_disconnected_voter_learns_of_its_demotion_from_its_view() {
 #[test]
 fn entries_from_before_its_demotion_do_not_make_a_node_a_voter_again() {
     let mut later = Network::of_voters(1, 3);
-    later.settings.control.voters = 1;
+    later.settings.control.voters = Some(1);
     later.until(LONG, "v3 is demoted", |net| net.voters(V1) == [V1]);
     later.join("h1");
 
@@ -183,12 +183,12 @@ fn entries_from_before_its_demotion_do_not_make_a_node_a_voter_again() {
 #[test]
 fn a_demoted_voter_keeps_its_log_and_can_be_added_again() {
     let mut net = Network::of_voters(1, 3);
-    net.settings.control.voters = 1;
+    net.settings.control.voters = Some(1);
     net.until(LONG, "v3 is demoted", |net| net.node(V3).removed);
     net.run(Duration::from_millis(50));
     net.crash(V3);
     net.restart(V3);
-    net.settings.control.voters = 3;
+    net.settings.control.voters = Some(3);
     net.until(LONG, "v3 votes again", |net| net.voters(V1) == [V1, V2, V3]);
     net.until(LONG, "v3 has the same state", |net| {
         net.control(V3).cluster_state() == net.control(V1).cluster_state()
@@ -205,9 +205,9 @@ fn a_demoted_voter_keeps_its_log_and_can_be_added_again() {
 fn a_demoted_voter_can_be_added_again_without_knowing_of_its_demotion() {
     let mut net = Network::of_voters(1, 3);
     net.partition(&[V3], &[V1, V2]);
-    net.settings.control.voters = 1;
+    net.settings.control.voters = Some(1);
     net.until(LONG, "v3 is demoted", |net| net.voters(V1) == [V1]);
-    net.settings.control.voters = 3;
+    net.settings.control.voters = Some(3);
     net.until(LONG, "v3 is a learner", |net| {
         net.cluster_state(V1).raft_members().contains_key(&V3)
     });
@@ -240,7 +240,7 @@ fn a_demoted_voter_votes_for_a_node_that_forgot_the_demotion() {
 #[test]
 fn surplus_voters_are_demoted_one_by_one() {
     let mut net = Network::of_voters(1, 5);
-    net.settings.control.voters = 3;
+    net.settings.control.voters = Some(3);
     net.until(LONG, "three voters remain", |net| {
         net.voters(V1) == [V1, V2, V3]
     });
@@ -256,7 +256,7 @@ fn a_new_learner_gets_a_snapshot_that_contains_it() {
     for number in 2..40 {
         net.join(&format!("v{number}"));
     }
-    net.settings.control.voters = 3;
+    net.settings.control.voters = Some(3);
     net.until(LONG, "v2 votes", |net| net.voters(V1) == [V1, V2, V3]);
     net.run(Duration::from_millis(200));
     assert_eq!(net.cluster_state(V2), net.cluster_state(V1));
@@ -275,7 +275,7 @@ fn a_new_learner_gets_a_snapshot_that_contains_it() {
 fn a_lost_snapshot_is_sent_again() {
     let mut net = Network::of(1, 3, settings(1));
     net.partition(&[V1], &[V2]);
-    net.settings.control.voters = 3;
+    net.settings.control.voters = Some(3);
     net.until(LONG, "v2 is a learner", |net| {
         net.cluster_state(V1).raft_members().contains_key(&V2)
     });

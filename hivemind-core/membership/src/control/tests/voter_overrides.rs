@@ -139,7 +139,7 @@ fn unsuitable_members_are_refused() {
 #[test]
 fn an_operators_decision_survives_crashes() {
     let mut settings = Settings::default();
-    settings.control.voters = 3;
+    settings.control.voters = Some(3);
     settings.raft.snapshot_entries = 1;
     let mut net = Network::of(1, 3, settings);
     commit(&mut net, V1, ControlOperation::RemoveVoter { node: V3 });

@@ -285,7 +285,7 @@ impl ProblemFinder<'_> {
             .map(describe)
             .collect();
         let voters = state.voters().count();
-        let wanted = self.host.settings.control.voters;
+        let wanted = self.host.settings.control.min_voters();
         let tolerated = voters.saturating_sub(1) / 2;
         let of_count = |kind, name: &str, message: String| {
             let former_voters = down_hosts(state, |host| {

@@ -261,12 +261,13 @@ async fn report(request: &RequestContext, survey: &Survey, group: GroupId) -> Re
                 .voters()
                 .map(|node| (node, survey.is_voter(group, node)))
                 .collect();
-            let size = request
+            let min_voters = request
                 .app
                 .handle
-                .query(|machine| machine.settings().control.voters)
+                .query(|machine| machine.settings().control.min_voters())
                 .await
                 .unwrap_or_default();
+            let size = view.cluster_state.voters().count().max(min_voters);
             to_model(view, &survey.names[&group], size as u64, true, voters)
         }
     };
