@@ -3,6 +3,7 @@
 A `Sandbox` owns a folder and programs. A `Node` is one daemon in it, on loopback or in a `Namespace`. A `Cluster` admits nodes.
 `harness.consul` adds Consul's port and real agents, `harness.nginx` a proxy, `harness.acme` a CA, and `harness.links` slow links.
 `harness.disk`, `harness.clock` and `harness.relay` cause faults. `harness.report` prints the figures of a benchmark.
+`harness.release` has the programs of the last release.
 """
 
 from .cluster import Cluster, three_voters

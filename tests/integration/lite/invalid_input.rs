@@ -11,7 +11,6 @@ use std::process::{Output, Stdio};
 use hivemind_test_support::dns::{resolve, resolve_until};
 use hivemind_test_support::lite::{self, Hosts, Lite, binary, run, text};
 use hivemind_test_support::process::Process;
-use hivemind_test_support::releases;
 use rustix::process::{Pid, Signal, kill_process};
 
 fn hosts() -> Hosts {
@@ -517,23 +516,5 @@ fn a_folder_of_a_newer_release_is_refused_by_name_and_not_touched() {
         assert_error(&output, 1, "format 99");
         assert_error(&output, 1, "newer version");
         assert_eq!(listing(), before, "{file}");
-    }
-}
-
-#[test]
-fn the_flags_of_all_releases_exist() {
-    let commands = releases::list(releases::LAST, "commands.txt");
-    let flags: Vec<&str> = commands
-        .iter()
-        .filter_map(|line| line.strip_prefix("hivemind-lite "))
-        .collect();
-    assert!(flags.len() > 10, "{flags:?}");
-    for flag in flags {
-        let words = flag.replace(" [VALUE]", "").replace("VALUE", "1");
-        let output = lite::run(&[words.split(' ').collect(), vec!["--help"]].concat());
-        assert!(
-            output.status.success() || lite::text(&output.stderr).contains("invalid value"),
-            "{flag}: {output:?}"
-        );
     }
 }

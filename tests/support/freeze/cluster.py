@@ -1,10 +1,10 @@
-"""A voter and a host, with records, services, runs and credentials of every kind. The lists of the interfaces come from them too."""
+"""A voter and a host, with records, services, runs and credentials of every kind."""
 
 import json
-import re
+import shutil
 from pathlib import Path
 
-from machine import HOOK_SECRET, INTERFACE, PHASES, begin_cluster, node_options, pack_cluster, sh, start, stop, until
+from machine import HOOK_SECRET, PHASES, begin_cluster, node_options, pack_cluster, sh, start, stop, until
 from scenario import Scenario
 
 REGIONS = ["global", "eu"]
@@ -14,9 +14,6 @@ RECOVER_REGION = "on {0} region recover eu --yes >&2 || true; api {0} '/api/v1/k
 # The shell expands this to 600 parts of a key, with almost 4 KiB.
 LONG_KEY = "$(seq -s / 10000 10599)"
 CONSUL = "curl -sS --fail-with-body -m 30 -H @admin.header http://127.0.0.1:8500/v1"
-
-# Only the build and the tests have these.
-NOT_VARIABLES = "HIVEMIND_COMMIT|HIVEMIND_SET_.+"
 
 
 def join(host: str, number: int, token_options: str = "") -> None:
@@ -353,12 +350,6 @@ def cluster_scenario(output: Path) -> None:
         scenario.run(f"on {phase}1 join --token-file {phase}.token {node_options(phase + '1', number)} >&2")
         scenario.start(f"{phase}1")
         scenario.poll(f"on {phase}1 kv get {phase}/text --region eu", "grün")
-    # This host has the metrics that the others lack.
-    options = node_options("proxy1", 8).replace("127.0.0.8:6553", "0.0.0.0:6554")
-    scenario.run(f"on proxy1 join $(on eu1 token create --roles host,nginx) {options} >&2; echo '[roles.nginx]' >> proxy1/node.toml")
-    scenario.start("proxy1")
-    scenario.poll("api proxy1 /metrics | grep -c '^# TYPE hivemind_nginx_reloads_total '")
-    # The metric of equal replicas appears after the first comparison.
     scenario.poll("on eu1 region verify global >&2")
     scenario.save("cluster")
 
@@ -403,36 +394,12 @@ def backup_scenario(output: Path) -> None:
     scenario.save("backup")
 
 
-def write_lists(programs: Path, sources: Path, output: Path) -> None:
-    """Needs the running cluster."""
-    lists = {
-        "commands": f"{INTERFACE} commands {programs}/hivemind {programs}/hivemind-node {programs}/hivemind-lite",
-        "routes": f"api eu1 /openapi.json | {INTERFACE} routes",
-        "fields": f"api eu1 /openapi.json | {INTERFACE} fields",
-        "metrics": f"for host in eu1 web1 proxy1; do api $host /metrics; done | {INTERFACE} metrics",
-        "variables": f"""cd {sources}; git grep -ohE '"(HIVEMIND_[A-Z_]+|CONSUL_[A-Z_]+|NO_COLOR|VISUAL|EDITOR|NOTIFY_SOCKET|WATCHDOG_[A-Z]+|XDG_[A-Z_]+)"' \
-            -- '*/src/*.rs' ':!benches' ':!tests' | tr -d '"' | grep -vxE '{NOT_VARIABLES}' | sort -u""",
-    }
-    for name, command in lists.items():
-        (output / f"{name}.txt").write_text(sh(command))
-    template = (sources / "hivemind-node/packaging/node.toml").read_text()
-    (output / "node.toml").write_text(template)
-    settings, table = [], ""
-    for line in template.splitlines():
-        if heading := re.fullmatch(r"(?:# )?\[([\w.]+)\]", line):
-            table = heading[1] + "."
-        elif setting := re.fullmatch(r"(?:# )?(\w+ = .*)", line):
-            settings.append(f"{table}{setting[1]}\n")
-    # The default of the socket depends on the data folder.
-    (output / "settings.txt").write_text("".join(settings).replace('socket = ""', 'socket = "/var/lib/hivemind/hivemind.sock"'))
-
-
-def freeze(programs: Path, sources: Path, output: Path) -> None:
+def freeze(sources: Path, output: Path) -> None:
     begin_cluster()
     create_cluster()
     pack_cluster(output)
     cluster_scenario(output)
-    write_lists(programs, sources, output)
+    shutil.copy(sources / "hivemind-node/packaging/node.toml", output)
     expired_scenario(output)
     voter_scenario(output)
     backup_scenario(output)

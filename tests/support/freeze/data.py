@@ -12,6 +12,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import certificates
 import cluster
 import lite_folder
 import operations
@@ -25,6 +26,7 @@ FURTHER_CLUSTERS = {
     "state-machine-2": state_machine.freeze_second_version,
     "operations": operations.freeze,
     "reboots": reboots.freeze,
+    "certificates": certificates.freeze,
 }
 
 
@@ -32,7 +34,7 @@ def main(programs: Path, sources: Path, output: Path, further_clusters: list[str
     subprocess.run("mount -t tmpfs none /run && ip link set lo up && hostname released", shell=True, check=True)
     os.environ["PATH"] = f"/run/bin:{programs}:{programs}/examples:{os.environ['PATH']}"
     os.environ["HIVEMIND_SIGNING_KEY_FILE"] = "/run/signing-key"
-    cluster.freeze(programs, sources, output)
+    cluster.freeze(sources, output)
     for name in further_clusters:
         FURTHER_CLUSTERS[name](output / name)
     lite_folder.freeze(sources, output)

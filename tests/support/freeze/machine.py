@@ -6,7 +6,6 @@ import time
 import uuid
 from pathlib import Path
 
-INTERFACE = Path(__file__).resolve().with_name("interface.py")
 # The data of the first phase ends up in snapshots, that of the second in the logs.
 PHASES = ["snapshot", "log"]
 HOOK_SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"

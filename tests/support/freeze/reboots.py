@@ -106,9 +106,9 @@ def create_cluster() -> None:
     sh("ls db1/data/{reboot-drain-1,commands/reboot-1}; grep -q 'reported_before_drain.:.[^]]' web1/data/host-last-stop.json")
 
 
-def read_runs(scenario: Scenario, voter: str) -> None:
-    """No other host runs yet."""
-    scenario.poll(states(voter), "cancelled", "done")
+def read_runs(scenario: Scenario, voter: str, *expected_states: str) -> None:
+    """No target runs yet."""
+    scenario.poll(states(voter), *expected_states)
     for run in json.loads(sh(f"api {voter} /api/v1/runs"))["runs"]:
         scenario.poll(f"api {voter} /api/v1/runs/{run['id']}", ignored="unreachable reason expires_ms waits_for")
 
@@ -117,7 +117,7 @@ def cluster_scenario(output: Path) -> None:
     scenario = Scenario(output)
     scenario.start("pager")
     scenario.start("eu1")
-    read_runs(scenario, "eu1")
+    read_runs(scenario, "eu1", "cancelled", "done")
 
     # The host ends only a drain that it has recorded as its own, and it continues only a reboot that it has recorded.
     scenario.poll(IS_DRAINED, "true")
@@ -144,7 +144,7 @@ def backup_scenario(output: Path) -> None:
     scenario = Scenario(output)
     scenario.run(f"on eu2 restore cluster.backup {node_options('eu2', 5)} --key-file recovery-key --new-ca --yes >&2")
     scenario.start("eu2")
-    read_runs(scenario, "eu2")
+    read_runs(scenario, "eu2", "cancelled", "done")
     scenario.save("backup")
 
 

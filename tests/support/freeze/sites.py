@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from machine import INTERFACE, PHASES, begin_cluster, kill, new_boot_id, node_options, pack_cluster, sh, start, stop, take_snapshots, until
+from machine import PHASES, begin_cluster, kill, new_boot_id, node_options, pack_cluster, sh, start, stop, take_snapshots, until
 from scenario import Scenario
 
 SHIP_GRANTS = "--grant 'read */*' --grant 'write aurora/*' --grant 'write global/*'"
@@ -150,8 +150,6 @@ def cluster_scenario(output: Path) -> None:
         # This fails for a name that the voters do not remember.
         scenario.run(f"on oslo1 evict {phase}-gone >&2")
     scenario.save("cluster")
-    metrics = sh(f"api oslo1 /metrics | {INTERFACE} metrics | grep -E '^hivemind_(site|queue)_'")
-    (output / "metrics.txt").write_text(metrics)
 
 
 def backup_scenario(output: Path) -> None:

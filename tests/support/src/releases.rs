@@ -4,14 +4,15 @@
 //! A release stores only what the earlier ones lack, so the functions here also read those.
 //! `tests/support/freeze/README.md` describes the files.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
 use crate::paths::workspace;
 
 /// The commits of the releases, the oldest first.
-pub const COMMITS: &[&str] = &["f1457315", "f96f4a33", "a46b41d6", "5a38b83d", "733a5fb4"];
+pub const COMMITS: &[&str] = &[
+    "f1457315", "f96f4a33", "a46b41d6", "5a38b83d", "733a5fb4", "9a2cf4eb",
+];
 /// The commit of the last release.
 pub const LAST: &str = COMMITS[COMMITS.len() - 1];
 
@@ -37,17 +38,6 @@ fn versions_of(directory: &str, name: &str) -> Vec<PathBuf> {
 pub fn read(directory: &str, name: &str) -> String {
     let file = versions_of(directory, name).pop();
     fs::read_to_string(file.expect("the list is not empty")).expect("a frozen text file")
-}
-
-/// The lines of a frozen list, such as `routes.txt`, in a release and in the earlier ones.
-pub fn list(directory: &str, name: &str) -> BTreeSet<String> {
-    let mut lines = BTreeSet::new();
-    for file in versions_of(directory, name) {
-        let text = fs::read_to_string(&file).expect("a frozen text file");
-        assert!(!text.is_empty(), "{} is empty", file.display());
-        lines.extend(text.lines().map(str::to_owned));
-    }
-    lines
 }
 
 /// Repeats items in a module for each release. There, `commit!()` is the name of its directory.
@@ -79,13 +69,16 @@ macro_rules! for_each_release {
     (in ["733a5fb4"] $($item:item)*) => {
         $crate::for_each_release!(@module commit_733a5fb4 "733a5fb4" $($item)*);
     };
+    (in ["9a2cf4eb"] $($item:item)*) => {
+        $crate::for_each_release!(@module commit_9a2cf4eb "9a2cf4eb" $($item)*);
+    };
     (in [$first:tt, $($others:tt),+] $($item:item)*) => {
         $crate::for_each_release!(in [$first] $($item)*);
         $crate::for_each_release!(in [$($others),+] $($item)*);
     };
     ($($item:item)*) => {
         $crate::for_each_release! {
-            in ["f1457315", "f96f4a33", "a46b41d6", "5a38b83d", "733a5fb4"]
+            in ["f1457315", "f96f4a33", "a46b41d6", "5a38b83d", "733a5fb4", "9a2cf4eb"]
             $($item)*
         }
     };

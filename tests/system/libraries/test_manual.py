@@ -13,6 +13,7 @@ import pytest
 from drivers import PYTHONS, TIMEOUT
 from harness import PROGRAMS, free_port, until
 from harness.manual import File, blocks_of, commands_of, steps_of
+from harness.release import LAST_RELEASE
 
 EXAMPLES = Path(os.environ.get("HIVEMIND_EXAMPLES", PROGRAMS / "examples"))
 CLIENTS = "docs/guides/programs.md"
@@ -44,6 +45,17 @@ def shop(started_site, tmp_path_factory):
     return folder
 
 
+def run_programs(site, shop, programs, name, python):
+    for path, text in programs.items():
+        # These daemons do not have the default port.
+        (shop / path).write_text(text.replace("Client(", f"Client({site.endpoints}, "))
+    function = f'python3() {{ exec env -i PYTHONPATH=lib {python} -u "$@"; }}'
+    type_in(shop, function, TOUR)
+    for number, command in enumerate(RUN_UNTIL_STOPPED):
+        program = site.spawn(f"example-{number}-{name}", "sh", "-c", f"{function}; {command.line}", cwd=shop)
+        stop_after_output(program, command, signal.SIGTERM)
+
+
 def test_the_python_examples_work_with_the_package_from_a_git_url(site, shop):
     type_in(shop, f'pip() {{ {sys.executable} -m pip "$@" --no-deps --target lib; }}', INSTALL)
     assert (shop / "lib/hivemind_client/py.typed").exists()
@@ -52,15 +64,14 @@ def test_the_python_examples_work_with_the_package_from_a_git_url(site, shop):
             host_file = shop / Path(step.path).name
             host_file.write_text(step.text)
             site.tool("check", host_file, "--host", step.machine)
-        elif isinstance(step, File):
-            # These daemons do not have the default port.
-            (shop / step.path).write_text(step.text.replace("Client(", f"Client({site.endpoints}, "))
+    todays = {step.path: step.text for step in steps_of(CLIENTS) if isinstance(step, File) and step.path.endswith(".py")}
     for name, python in PYTHONS.items():
-        function = f'python3() {{ exec env -i PYTHONPATH=lib {python} -u "$@"; }}'
-        type_in(shop, function, TOUR)
-        for number, command in enumerate(RUN_UNTIL_STOPPED):
-            program = site.spawn(f"example-{number}-{name}", "sh", "-c", f"{function}; {command.line}", cwd=shop)
-            stop_after_output(program, command, signal.SIGTERM)
+        run_programs(site, shop, todays, name, python)
+
+    # The programs of the last release have the same names and output.
+    released = {file.name: file.read_text() for file in Path("tests/released", LAST_RELEASE, "code").glob("*.py")}
+    assert released.keys() == todays.keys()
+    run_programs(site, shop, released, "released", sys.executable)
 
 
 def test_the_rust_example_works(site, shop):

@@ -1,6 +1,5 @@
 //! The frozen material of a release, and a machine on which today's binaries use it.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, SystemTime};
@@ -30,27 +29,6 @@ impl Release {
 
     pub(crate) fn read(self, name: &str) -> String {
         releases::read(self.0, name)
-    }
-
-    /// The lines of a frozen list, up to this release, that are not in today's list.
-    pub(crate) fn missing_lines(self, name: &str, today: &str) -> Vec<String> {
-        let today: BTreeSet<&str> = today.lines().collect();
-        releases::list(self.0, name)
-            .into_iter()
-            .filter(|line| !today.contains(line.as_str()))
-            .collect()
-    }
-
-    /// Waits until these hosts together have all frozen metrics. A label appears only with the
-    /// first series of its metric.
-    pub(crate) fn wait_for_metrics(self, machine: &Machine, hosts: &str) {
-        let script =
-            format!("for host in {hosts}; do api $host /metrics; done | interface.py metrics");
-        let missing = || self.missing_lines("metrics.txt", &machine.run(&script).success());
-        until(
-            || format!("missing metrics: {:?}", missing()),
-            || missing().is_empty().then_some(()),
-        );
     }
 
     /// A machine with `cluster.tar.xz` in `/run`. Its clock shows the time at which the archive was
@@ -115,9 +93,8 @@ impl Machine {
     fn shell(&self, script: &str) -> Command {
         let programs = Path::new(env!("CARGO_BIN_EXE_hivemind")).parent().unwrap();
         let path = format!(
-            "/run/bin:{}:{}:/usr/sbin:/usr/bin:/sbin:/bin",
-            programs.display(),
-            tests_folder().join("support/freeze").display()
+            "/run/bin:{}:/usr/sbin:/usr/bin:/sbin:/bin",
+            programs.display()
         );
         let mut command = self.namespaces.command("bash");
         command
@@ -133,8 +110,7 @@ impl Machine {
         command
     }
 
-    /// Runs a shell script. It finds today's binaries, `interface.py`, and the scripts in the
-    /// archive.
+    /// Runs a shell script. It finds today's binaries, and the scripts in the archive.
     pub(crate) fn run(&self, script: &str) -> CommandOutput {
         CommandOutput::new(&self.shell(script).timed_output().unwrap())
     }

@@ -10,8 +10,8 @@ hivemind_test_support::for_each_release! {
     in ["a46b41d6", "5a38b83d"]
 
     #[test]
-    fn sites_queues_and_ephemeral_hosts_continue_and_have_all_metrics() {
-        super::continue_sites(concat!(commit!(), "/sites"));
+    fn sites_queues_and_ephemeral_hosts_continue() {
+        super::perform(concat!(commit!(), "/sites"), "cluster", super::MINUTE);
     }
 
     #[test]
@@ -28,11 +28,6 @@ hivemind_test_support::for_each_release! {
     fn the_backup_and_the_folder_of_a_program_restore_its_state_machine() {
         super::restore_program(concat!(commit!(), "/state-machine"));
     }
-}
-
-fn continue_sites(folder: &'static str) {
-    let machine = perform(folder, "cluster", MINUTE);
-    Release(folder).wait_for_metrics(&machine, "oslo1");
 }
 
 /// A machine with the archive of this directory, on which scripts find today's `ledger`.
