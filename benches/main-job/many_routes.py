@@ -1,4 +1,4 @@
-"""The CPU time of a change on a proxy with 1,000 routes, beside a proxy of the last release in the same cluster."""
+"""The CPU time of a change on a proxy with 1,000 routes, beside a proxy of version 0.1.4 in the same cluster."""
 
 import contextlib
 import os
@@ -14,7 +14,7 @@ from harness.nginx import Nginx
 from harness.report import Figures
 from work_per_change import seconds_with_children
 
-LAST_RELEASE = "733a5fb4"
+VERSION_0_1_4 = "733a5fb4"
 #: Each pair of hosts publishes this many routes.
 ROUTES_PER_PAIR = 250
 PAIRS = 4
@@ -100,6 +100,6 @@ def compare(released: Path, is_packaged: bool) -> Figures:
 
 
 def thousand_routes() -> Figures:
-    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "release", timeout=3_600)
+    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", VERSION_0_1_4, "release", timeout=3_600)
     for is_packaged in (True, False):
         yield from compare(Path(released.strip()).absolute(), is_packaged)

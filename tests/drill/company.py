@@ -49,7 +49,7 @@ class Company(Cluster):
         super().__init__()
         self.release = release
         self._certificate_lifetime = certificate_lifetime
-        #: It exists after `order_certificates`.
+        #: It exists after `set_up`, if the company uses automatic certificates.
         self.authority: Authority | None = None
         # Real machines do not share a disk. Here, one slow sync would stall all daemons at once.
         run("mount", "-t", "tmpfs", "company", self.folder)
@@ -78,17 +78,16 @@ class Company(Cluster):
         self._create_credentials()
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(self.install, [machine for host, machine in self.machines.items() if not host.is_voter]))
-        # The last release has no automatic certificates, so a trial orders them after the upgrade.
-        if self._certificate_lifetime and not self.release:
-            self.order_certificates()
+        if self._certificate_lifetime:
+            self._order_certificates()
         if self.layout.stock_hosts:
             self._start_stock_ledger()
         self.offices = [self._open_office(site, router) for site, router in self.routers.items()]
         until(self.is_whole, 60)
         if self.authority:
-            self.wait_for_certificates()
+            self._wait_for_certificates()
 
-    def order_certificates(self) -> None:
+    def _order_certificates(self) -> None:
         """Starts a CA beside the first voter, and publishes the routes that need it."""
         network = self.routers[self.layout.voters[0].site].add_machine()
         proxies = {host.name: self.machines[host].address for host in self.layout.proxies}
@@ -98,7 +97,7 @@ class Company(Cluster):
         for machine in self.machines.values():
             self._publish_https_routes(machine)
 
-    def wait_for_certificates(self) -> None:
+    def _wait_for_certificates(self) -> None:
         """Afterwards, the offices can use HTTPS."""
         authority = self.authority
         assert authority

@@ -29,7 +29,7 @@ from .ship.crew import Crew
 from .span import Span
 from .stock.warehouse import Warehouse
 from .users import Users
-from .works import HTTPS_REQUESTS, WORKS, Work
+from .works import WORKS, Work
 
 # All in seconds.
 BETWEEN_REQUESTS = 0.7
@@ -197,9 +197,6 @@ class Trial(BaseTrial[Company]):
             if self._cluster.release:
                 self._play([Upgrade(self._cluster.layout, "all", BETWEEN_UPGRADES)])
                 assert not self.record.errors, f"the upgrade has failed: {self.record.errors}"
-                self._cluster.order_certificates()
-                self._cluster.wait_for_certificates()
-                self.users.start(HTTPS_REQUESTS)
             self.play(plan, seconds)
 
     def close_bank(self) -> None:

@@ -155,10 +155,9 @@ class Work:
         return office.services
 
 
-HTTPS_REQUESTS = Work("HTTPS requests", over_https, needs_certificate=True)
 WORKS = [
     Work("requests through nginx", through_nginx, needs_route=True),
-    HTTPS_REQUESTS,
+    Work("HTTPS requests", over_https, needs_certificate=True),
     Work("requests through DNS", through_dns),
     Work("lookups", lookup),
 ]

@@ -14,7 +14,7 @@ from .clock import Clock
 from .cluster import Cluster
 from .network import Namespace
 from .nginx import DEBIAN_NGINX, Nginx, start_nginx
-from .node import PROGRAMS, Node
+from .node import Node
 from .waiting import until
 
 DOMAIN = "example.org"
@@ -54,20 +54,18 @@ class HttpsCluster(Cluster):
         pebble: Path = DEBIAN_PEBBLE,
         environment: dict[str, str] | None = None,
         has_clocks: bool = False,
-        founder_programs: Path = PROGRAMS,
     ) -> None:
         super().__init__()
         self.proxies: list[HttpsProxy] = []
         self._nginx = nginx
         self._has_clocks = has_clocks
-        self._founder_programs = founder_programs
         self.enter_context(Namespace("127.0.0.1").entered())
         self.ca = Pebble(self, default_address="127.0.0.1", lifetime=lifetime, program=pebble, environment=environment)
         self.trust = ssl.create_default_context(cadata=self.ca.root)
 
     def set_up(self) -> None:
         start_nginx(self.folder / "application", f"server {{ listen {APPLICATION_PORT}; return 200 hello; }}")
-        self.bootstrap([Node(self, "eu1", programs=self._founder_programs)])
+        self.bootstrap([Node(self, "eu1")])
         self.host = Node(self, "web1")
         self.host.roles.append("host")
         self.admit(self.host)

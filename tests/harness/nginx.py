@@ -52,7 +52,7 @@ class Nginx:
             self.pid = start_nginx(self.folder, f"add_header {TRIED} $upstream_addr always;", program)
         node.roles.append("nginx")
         files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates"}
-        # The last release lacks this setting.
+        # Version 0.1.4, which a benchmark runs, lacks this setting.
         if node.programs == PROGRAMS:
             files["includes"] = "includes"
         node.settings |= {f"nginx.{setting}": str(self.folder / file) for setting, file in files.items()}

@@ -120,8 +120,7 @@ def main() -> int:
             trial.play(plan)
         trial.wait_for_problems_to_end()
         trial.wait_for_reports()
-        if cluster.authority:
-            print(cluster.authority.summary())
+        print(cluster.authority.summary())
     print(*cluster.figures, *figures(trial.record, cluster.switches), summary(trial.record.requests, works), sep="\n")
     return conclude(trial.record, COMMON_JUDGES, logs, command)
 

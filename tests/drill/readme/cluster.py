@@ -78,12 +78,13 @@ class Command:
 
 
 class Machines(Reader):
+    #: It exists after `set_up`.
+    authority: Authority
+
     def __init__(self, layout: Layout, logs: Path) -> None:
         super().__init__()
         self.layout = layout
         self.offices: list[Office] = []
-        #: `None` with 0.1.4, which has no automatic certificates.
-        self.authority: Authority | None = None
         #: The hosts whose database has the tag `primary`.
         self.primaries = {NAMES[0]} if DATABASE.name in layout.services else set()
         #: What the events have measured.
@@ -104,12 +105,10 @@ class Machines(Reader):
             token = self.machines[first].sh(f"hivemind token create --voter {ROLES}").strip()
             self.sh(name, f"hivemind join {token} --voter {ROLES} {DNS}")
         public_key = self.machines[first].sh("hivemind signing-key --signing-key-file /run/shared/signing-key").strip()
-        is_last_release = self.machines[first].sh("hivemind --version").split()[1] == "0.1.4"
-        # 0.1.4 has no workers either.
-        workers = [WORKER] if others and not is_last_release else []
+        workers = [WORKER] if others else []
         for machine in self.machines.values():
             self._install(machine, public_key, workers)
-        trust = self._install_own_certificate() if is_last_release else self._order_certificates()
+        trust = self._order_certificates()
         self.browser = Browser(trust, self._tried_for)
         host_names = {machine.network.address: name for name, machine in self.machines.items()}
         self.offices = [Office(SITE, self.plug_in("office"), list(self.layout.services.values()), host_names, list(host_names))]
@@ -117,7 +116,8 @@ class Machines(Reader):
         until(self.is_whole, RUN_LIMIT / 3)
 
     def _order_certificates(self) -> ssl.SSLContext:
-        self._publish_routes("auto")
+        for name, service in itertools.product(self.machines, routed(self.layout)):
+            self.publish(name, service.name, host_file(service, certificate="auto"))
         proxies = {name: machine.network.address for name, machine in self.machines.items()}
         names = [service.server_name for service in routed(self.layout)]
         self.authority = Authority(self, self.plug_in("ca"), proxies, names, CERTIFICATE_LIFETIME)
@@ -127,18 +127,6 @@ class Machines(Reader):
         options = ["--agree-tos", "--directory", pebble.directory, "--directory-ca", "/run/shared/ca.pem"]
         self.hivemind("acme", "enable", "example.org", *options).expect()
         return self.authority.trust
-
-    def _install_own_certificate(self) -> ssl.SSLContext:
-        request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=drill -addext subjectAltName=DNS:*.example.org -keyout own.key -out own.pem"
-        run("openssl", *request.split(), cwd=self.shared)
-        for machine in self.machines.values():
-            machine.sh("install -D -m 600 -t /etc/nginx/certificates /run/shared/own.*")
-        self._publish_routes("own")
-        return ssl.create_default_context(cafile=self.shared / "own.pem")
-
-    def _publish_routes(self, certificate: str) -> None:
-        for name, service in itertools.product(self.machines, routed(self.layout)):
-            self.publish(name, service.name, host_file(service, certificate=certificate))
 
     def _install(self, machine: Machine, public_key: str, workers: list[Service]) -> None:
         applications = [service for service in self.layout.services.values() if service != PRIMARY] + workers
@@ -215,7 +203,7 @@ class Machines(Reader):
 
     def certificates_outlast(self, seconds: float) -> bool:
         """Whether those of all proxies are still valid after this time."""
-        served = self.authority.served() if self.authority else []
+        served = self.authority.served()
         return all(one.certificate and one.certificate.not_after > one.time + seconds for one in served)
 
     def running(self) -> list[str]:

@@ -353,21 +353,3 @@ def test_a_restored_backup_causes_no_new_account_and_no_order() -> None:
         cluster.publish(route(WWW), route(f"newest.{DOMAIN}"))
         cluster.wait_for(f"newest.{DOMAIN}")
         assert cluster.ca.accounts() == 1
-
-
-def test_a_cluster_with_the_last_release_waits_for_the_feature() -> None:
-    released = Path(run("benches/build-released", "733a5fb4", "debug", timeout=3_600).strip()).absolute()
-    with HttpsCluster(ALL_NGINX[:1], founder_programs=released) as cluster:
-        [proxy] = cluster.proxies
-        cluster.publish(route(WWW))
-        until(lambda: proxy.plain(WWW).status == 503)
-        with pytest.raises(CommandError, match="v0-1-5"):
-            proxy.node.hivemind("acme", "enable", DOMAIN, *cluster.ca.enable_options(), *cluster.as_admin)
-        with cluster.founder.stopped():
-            cluster.founder.programs = proxy.node.programs
-        until(lambda: cluster.founder.api("status").get("leader"))
-        with pytest.raises(CommandError, match="v0-1-5"):
-            cluster.enable()
-        until(lambda: cluster.founder.hivemind("features", "enable", "v0-1-5", "--yes"))
-        cluster.enable()
-        cluster.wait_for(WWW)

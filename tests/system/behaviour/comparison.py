@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
-from steps import Step, Version
+from steps import Step
 
 # Of these fields, only the type is compared. They have prose, or depend on time, chance or the build.
 PROSE = {"detail", "title", "message", "reason", "What"}
@@ -36,10 +36,10 @@ class Outcome:
         return pattern is None or bool(re.search(pattern, f"{self.status} {json.dumps(self.answer)}"))
 
 
-def faults(step: Step, release: Version, old: Outcome, new: Outcome) -> list[str]:
+def faults(step: Step, old: Outcome, new: Outcome) -> list[str]:
     found = list(_changes(old, new))
-    if step.correction and release < step.correction.version:
-        found = [] if found else ["it is marked as corrected, but nothing has changed"]
+    if step.change:
+        found = [] if found else ["it is marked as changed, but both versions behave alike"]
     # Without these rules, a mistake in the script would make both versions fail alike, and pass.
     if step.mark is None and not new.is_taken:
         found.append(f"it must be taken, but has status {new.status}: {new.message.strip()}")

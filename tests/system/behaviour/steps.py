@@ -14,8 +14,8 @@ Today's programs must take each step, unless it has a mark:
     then                       it shows the effect of the step before, so it runs only if both versions took that one
     until /PATTERN/            it is repeated until its answer matches. Use it for an effect that comes later
 
-An indented line continues its step. The line `corrected in VERSION: TEXT` says that older versions give a wrong result for the step above.
-The changelog must have that text under "Corrected results".
+An indented line continues its step. The line `changed: TEXT` says that the step above differs from the last release.
+The changelog must have that text in a row of its table of changes, which also says what to do.
 """
 
 import re
@@ -23,15 +23,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 STEP = re.compile(r"(?P<then>then )?(?:(?P<mark>[!~]) )?(?:until /(?P<pattern>.+?)/ )?(?P<verb>[$?]|[A-Z]+|keep|on) (?P<rest>.+)")
-CORRECTION = re.compile(r"corrected in ([\d.]+): (.+)")
+CHANGE = re.compile(r"changed: (.+)")
 INDENT = "    "
-Version = tuple[int, ...]
-
-
-@dataclass(frozen=True)
-class Correction:
-    version: Version
-    text: str
 
 
 @dataclass
@@ -42,11 +35,7 @@ class Step:
     mark: str | None = None
     shows_effect: bool = False
     awaited: str | None = None
-    correction: Correction | None = None
-
-
-def version_in(text: str) -> Version:
-    return tuple(map(int, re.findall(r"(\d+)\.(\d+)\.(\d+)", text)[0]))
+    change: str | None = None
 
 
 def read_steps(file: Path) -> list[Step]:
@@ -55,8 +44,8 @@ def read_steps(file: Path) -> list[Step]:
         place = f"{file.name}:{number}"
         if line.startswith(INDENT):
             steps[-1].argument += "\n" + line.removeprefix(INDENT)
-        elif found := CORRECTION.fullmatch(line):
-            steps[-1].correction = Correction(version_in(found[1]), found[2])
+        elif found := CHANGE.fullmatch(line):
+            steps[-1].change = found[1]
         elif found := STEP.fullmatch(line):
             steps.append(Step(place, found["verb"], found["rest"], found["mark"], bool(found["then"]), found["pattern"]))
         elif line and not line.startswith("#"):

@@ -1,7 +1,4 @@
-"""Runs one script against the last release and today's programs. `steps.py` describes its lines.
-
-HIVEMIND_OLD_PROGRAMS names a folder with the programs of a release. Without it, the last one is built from git.
-"""
+"""Runs one script against the last release and today's programs. `steps.py` describes its lines."""
 
 import json
 import os
@@ -12,25 +9,21 @@ import pytest
 
 from comparison import faults
 from harness import PROGRAMS, Cluster, CommandError, Node, run, until
+from harness.release import released_programs
 from installation import Installation
-from steps import read_steps, version_in
+from steps import read_steps
 
-LAST_RELEASE = "733a5fb4"
-#: The oldest release that decodes the snapshots of a new cluster. A feature alone does not change their format.
-SNAPSHOT_FORMAT_SINCE = (0, 1, 3)
 FILES = sorted(Path(__file__).with_name("script").iterdir())
 CHANGELOG = Path("CHANGELOG.md")
 
 
 @pytest.fixture(scope="module")
 def old_programs() -> Path:
-    folder = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "debug", timeout=3_600)
-    return Path(folder.strip()).absolute()
+    return released_programs()
 
 
 @pytest.mark.parametrize("file", FILES, ids=[file.stem for file in FILES])
 def test_todays_programs_behave_like_the_release(old_programs: Path, file: Path) -> None:
-    release = version_in(run(old_programs / "hivemind", "--version"))
     report = []
     have_both_taken = True
     with Installation(old_programs) as released, Installation(PROGRAMS) as todays, ThreadPoolExecutor(2) as pool:
@@ -40,7 +33,7 @@ def test_todays_programs_behave_like_the_release(old_programs: Path, file: Path)
             old, new = pool.map(Installation.carry_out, [released, todays], [step, step])
             if not step.shows_effect:
                 have_both_taken = old.is_taken and new.is_taken
-            if found := faults(step, release, old, new):
+            if found := faults(step, old, new):
                 report.append("\n    ".join([f"{step.place}: {step.verb} {step.argument}", *found]))
     if report:
         pytest.fail("\n".join(report), pytrace=False)
@@ -66,11 +59,7 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
         until(lambda: old_tool("backup", file))
         assert b"hm:recrd" in file.read_bytes()
         voter.hivemind("backup", "verify", file)
-        if version_in(old_tool("--version")) < SNAPSHOT_FORMAT_SINCE:
-            with pytest.raises(CommandError, match="newer version"):
-                old_tool("backup", "verify", file)
-        else:
-            old_tool("backup", "verify", file)
+        old_tool("backup", "verify", file)
 
         host = Node(cluster, "us1")
         host.admission_options = ["--regions", "us"]
@@ -90,8 +79,9 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
             old_tool("backup", "--force", file)
 
 
-def test_the_changelog_lists_each_corrected_result() -> None:
-    sections = CHANGELOG.read_text().split("\n##")
-    listed = "".join(section for section in sections if section.startswith("# Corrected results"))
-    steps = [step for file in FILES for step in read_steps(file)]
-    assert [step.place for step in steps if step.correction and step.correction.text not in listed] == []
+def test_the_changelog_lists_each_difference_with_its_step() -> None:
+    newest_version = CHANGELOG.read_text().split("\n## ")[1]
+    rows = [line.strip("| ").split(" | ") for line in newest_version.splitlines() if line.startswith("| ")]
+    with_step = [row[0] for row in rows if len(row) == len(["what changes", "who notices", "what to do"])]
+    changed = [step for file in FILES for step in read_steps(file) if step.change]
+    assert [step.place for step in changed if not any(step.change and step.change in text for text in with_step)] == []

@@ -1,11 +1,10 @@
-"""The comparison finds each kind of change, and passes only additions and listed corrections."""
+"""The comparison finds each kind of change, and passes only additions and listed differences."""
 
 import pytest
 
 from comparison import Outcome, faults
-from steps import Correction, Step
+from steps import Step
 
-RELEASE = (0, 1, 2)
 TAKEN = Outcome(200, True)
 REFUSED = Outcome(400, False)
 
@@ -24,7 +23,7 @@ REFUSED = Outcome(400, False)
     ],
 )
 def test_an_answer_may_only_get_new_fields(old: object, new: object, passes: bool) -> None:
-    found = faults(Step("", "GET", "/"), RELEASE, Outcome(200, True, old), Outcome(200, True, new))
+    found = faults(Step("", "GET", "/"), Outcome(200, True, old), Outcome(200, True, new))
     assert (not found) == passes
 
 
@@ -40,11 +39,11 @@ def test_an_answer_may_only_get_new_fields(old: object, new: object, passes: boo
     ],
 )
 def test_only_a_refusal_that_the_script_does_not_demand_may_end(mark: str | None, old: Outcome, new: Outcome, passes: bool) -> None:
-    assert (not faults(Step("", "GET", "/", mark), RELEASE, old, new)) == passes
+    assert (not faults(Step("", "GET", "/", mark), old, new)) == passes
 
 
-def test_a_correction_excuses_only_a_change_since_an_older_release() -> None:
-    step = Step("", "GET", "/", "!", correction=Correction(RELEASE, "a text"))
-    assert not faults(step, (0, 1, 1), TAKEN, REFUSED)
-    assert faults(step, (0, 1, 1), REFUSED, REFUSED)
-    assert faults(step, RELEASE, TAKEN, REFUSED)
+def test_a_step_that_is_marked_as_changed_must_differ() -> None:
+    step = Step("", "GET", "/", "!", change="a text")
+    assert not faults(step, TAKEN, REFUSED)
+    assert faults(step, REFUSED, REFUSED)
+    assert faults(Step("", "GET", "/", "!"), TAKEN, REFUSED)

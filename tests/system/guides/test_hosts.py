@@ -1,10 +1,8 @@
 """The guides about the life of hosts."""
 
 from harness import run
+from harness.release import released_programs
 from reader import Reader
-
-LAST_RELEASE = "733a5fb4"
-NEWEST_FEATURE = "v0-1-5"
 
 
 def test_a_host_is_added_drained_replaced_and_removed() -> None:
@@ -37,15 +35,10 @@ def test_an_ephemeral_host_leaves_and_joins_by_itself() -> None:
 
 def test_three_voters_are_upgraded_from_the_last_release() -> None:
     voters = ["eu1", "eu2", "eu3"]
-    released = run("benches/build-released", LAST_RELEASE, "debug", timeout=3600).strip()
+    released = released_programs()
     with Reader("docs/guides/upgrading.md") as reader:
         run("cp", f"{released}/hivemind", f"{released}/hivemind-node", reader.shared)
         for name in voters:
             reader.sh(name, "ln -sf /run/shared/hivemind /run/shared/hivemind-node /usr/bin")
-        # The guide shows exactly one pending feature, whether or not the release knows it.
-        reader.cluster(*voters, init_options="--hold-features")
-        reader.sh("eu1", "hivemind features release --all")
-        for feature in reader.sh("eu1", "hivemind features list --json 2>/dev/null | jq -r '.features[].name'").split():
-            if feature != NEWEST_FEATURE:
-                reader.wait("eu1", f"hivemind features enable {feature} --yes")
+        reader.cluster(*voters)
         reader.follow()

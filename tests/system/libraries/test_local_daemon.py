@@ -10,8 +10,8 @@ import pytest
 
 from drivers import COMMANDS, TIMEOUT, Driver, Failure
 from harness import PROGRAMS, Cluster, Node, run, until
+from harness.release import released_programs
 
-LAST_RELEASE = "733a5fb4"
 ENDPOINT = "http://192.0.2.1:8080"
 
 
@@ -44,10 +44,7 @@ class Host(Cluster):
 
 @pytest.fixture(scope="module", params=["today", "last release"])
 def host(request):
-    programs = PROGRAMS
-    if request.param != "today":
-        folder = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "debug", timeout=3_600)
-        programs = Path(folder.strip()).absolute()
+    programs = PROGRAMS if request.param == "today" else released_programs()
     with Host(programs) as started:
         yield started
 

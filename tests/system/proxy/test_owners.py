@@ -11,8 +11,6 @@ from harness import PROGRAMS, Cluster, Node, run, send, until
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
 
-LAST_RELEASE = "733a5fb4"
-NEWEST_FEATURE = "v0-1-5"
 PORTS = {"blue": 9041, "green": 9042, "api": 9043}
 
 
@@ -27,16 +25,10 @@ class Shop(Cluster):
         self.first.roles.append("host")
         services = "".join(f'[[service]]\nname = "{name}"\nport = {port}\n' for name, port in PORTS.items())
         self.first.publish("services", f'addresses = ["127.0.0.1"]\n{services}')
-        # A proxy of the last release can join only without this version's feature.
-        self.first.own_options.append("--hold-features")
         self.bootstrap([self.first])
-        self.first.hivemind("features", "release", "--all")
-        for feature in self.first.api("features")["features"]:
-            if feature["name"] != NEWEST_FEATURE:
-                self.first.hivemind("features", "enable", feature["name"], "--yes")
 
-    def proxy(self, name: str, programs: Path = PROGRAMS) -> Node:
-        node = Node(self, name, programs=programs)
+    def proxy(self, name: str) -> Node:
+        node = Node(self, name)
         self.callback(Nginx(node).stop)
         self.ports[node] = free_port()
         node.settings["nginx.listen"] = f"127.0.0.1:{self.ports[node]}"
@@ -101,18 +93,3 @@ def test_the_first_host_neither_blocks_a_switch_while_it_is_down_nor_undoes_it(s
     until(lambda: shop.get("returned.test", "/") == "api")
     assert shop.get("b.test", "/") == "green"
     assert "update the host file on b1" in str(shop.reasons("b.test")["blue"])
-
-
-def test_a_proxy_of_the_last_release_responds_with_503_to_a_route_with_a_new_key(shop: Shop) -> None:
-    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "debug", timeout=3_600)
-    old = shop.proxy("released", Path(released.strip()).absolute())
-    shop.admit(old)
-    site = route("c.test", "/", "blue") + "buffering = true\n"
-    admin = route("c.test", "/admin/", "green")
-    first, _ = (shop.host(name, site + admin) for name in ("c1", "c2"))
-    until(lambda: shop.get("c.test", "/admin/", old) == "green")
-    first.publish("routes", site + admin + 'include = "office"\n[[http]]\nnames = ["d.test"]\nredirect = "http://c.test"\n')
-    until(
-        lambda: [shop.get(*request, old) for request in [("c.test", "/admin/"), ("d.test", "/"), ("c.test", "/")]] == ["503", "503", "blue"]
-    )
-    assert "the routes of released are unknown" in shop.first.hivemind("routes")

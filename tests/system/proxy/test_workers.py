@@ -1,4 +1,4 @@
-"""No reader gives a worker to clients, and a worker harms neither the readers nor a host with the last release."""
+"""No reader gives a worker to clients, in this version or in the last release."""
 
 import json
 import os
@@ -13,9 +13,8 @@ from harness.dns_client import TYPES, lookup
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
 from harness.programs import CommandError
+from harness.release import NEWEST_FEATURE, released_programs
 
-LAST_RELEASE = "733a5fb4"
-NEWEST_FEATURE = "v0-1-5"
 JSON = {"Content-Type": "application/json"}
 WEB_PORT = 9051
 #: `mailer` passes its checks. All instances of `indexer` fail, which would serve any other service.
@@ -43,8 +42,6 @@ class Fleet(Cluster):
 
     def set_up(self) -> None:
         start_nginx(self.folder / "application", f"server {{ listen {WEB_PORT}; return 200 web; }}")
-        released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "debug", timeout=3_600)
-        self.released = Path(released.strip()).absolute()
         self.proxy_ports: dict[Node, int] = {}
         self.consul_ports: dict[Node, int] = {}
         self.new = self.reader("new", PROGRAMS)
@@ -54,7 +51,7 @@ class Fleet(Cluster):
         for feature in self.new.api("features")["features"]:
             if feature["name"] != NEWEST_FEATURE:
                 self.new.hivemind("features", "enable", feature["name"], "--yes")
-        self.old = self.reader("old", self.released)
+        self.old = self.reader("old", released_programs())
         self.admit(self.old)
         self.host = Node(self, "host")
         self.host.roles.append("host")
@@ -147,23 +144,6 @@ def test_a_silent_host_keeps_only_its_service_with_a_port(fleet: Fleet) -> None:
         until(lambda: fleet.statuses(fleet.new, "mailer") == ["unknown"] * 2)
         assert fleet.readers_with(fleet.new, "mailer") == set()
     until(lambda: fleet.statuses(fleet.new, "mailer") == ["passing"] * 2)
-
-
-def test_a_downgraded_host_keeps_its_other_services_and_serves_no_worker(fleet: Fleet) -> None:
-    with pytest.raises(CommandError, match=NEWEST_FEATURE):
-        fleet.host.hivemind("service", "create", "reporter", "--check-ttl", "1min")
-    fleet.host.hivemind("service", "create", "db", "--port", "5432")
-    for service in ("db", "mailer"):
-        fleet.host.hivemind("service", "drain", service)
-    # The operator forgets to remove the workers, so the last release rejects their file.
-    with fleet.host.stopped():
-        fleet.host.programs = fleet.released
-    until(lambda: not fleet.listed(fleet.new, "mailer"))
-    assert fleet.statuses(fleet.new, "db") == ["draining"]
-    fleet.assert_only_web_is_served()
-    with fleet.host.stopped():
-        fleet.host.programs = PROGRAMS
-    until(lambda: len(fleet.listed(fleet.new, "mailer")) == 2)
 
 
 def test_the_cli_creates_and_deletes_workers() -> None:

@@ -26,19 +26,18 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hivemind_core::wire::feature::{RECORDS_2, V0_1_4};
+use hivemind_core::wire::feature::{RECORDS_2, V0_1_5};
 use hivemind_test_support::daemon_host::{Host, Programs, free_address};
 use hivemind_test_support::paths::workspace;
+use hivemind_test_support::releases;
 use hivemind_test_support::time_limit::TimedCommand as _;
 use serde_json::Value;
 
 use large_region::{Content, Moment, is_in_files, kill_at};
 use load::{Load, Server};
 
-/// The last release. `./test` builds the same one.
-const LAST_RELEASE: &str = "733a5fb4";
 /// The newest feature that the last release knows.
-const LAST_RELEASED_FEATURE: &str = V0_1_4;
+const LAST_RELEASED_FEATURE: &str = V0_1_5;
 /// The hosts, in the order of an upgrade. The first one is a non-voter; the others vote, take part
 /// in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
@@ -252,13 +251,13 @@ fn old_programs() -> Result<PathBuf> {
         "release"
     };
     let built = Command::new(workspace("benches/build-released"))
-        .args([LAST_RELEASE, profile])
+        .args([releases::LAST, profile])
         .stderr(Stdio::inherit())
         .timed_output()
         .context("cannot run build-released")?;
     ensure!(
         built.status.success(),
-        "cannot build the programs of {LAST_RELEASE}"
+        "cannot build the programs of the last release"
     );
     Ok(String::from_utf8(built.stdout)?.trim_end().into())
 }
