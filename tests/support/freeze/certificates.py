@@ -45,7 +45,7 @@ include = "closed"
 """.format
 STATUS = "curl -sk -m 30 --resolve {0}.example.org:443:127.0.0.1 https://{0}.example.org{1} -o /dev/null -w '%{{http_code}}'".format
 FINGERPRINT = "openssl s_client -connect 127.0.0.1:443 -servername {}.example.org </dev/null 2>&1 | openssl x509 -noout -fingerprint".format
-CERTIFICATES = "api {} /api/v1/acme | jq -c '{{domains, names: [.names[] | {{name, state}}]}}'".format
+CERTIFICATES = "api {} /api/v1/acme | jq -c '{{domains, names: [.names[] | {{name, expires_ms}}]}}'".format
 
 
 def join_proxy(name: str, number: int, voter: str) -> str:
@@ -90,6 +90,7 @@ def create_cluster() -> None:
     pebble = start_pebble()
     sh(f"on eu1 init {node_options('eu1', 1)} --roles host,observer | grep ^hmr1- > recovery-key")
     start("eu1")
+    until("on eu1 kv put ready yes")
     add_host("web1", 2)
     sh(join_proxy("proxy1", 3, "eu1"))
     start("proxy1")

@@ -13,27 +13,31 @@ use crate::release::{Release, tests_folder};
 const RELEASES: &[(&str, &str)] = &[
     (
         "96024b3",
-        "eed2a581deae904d0f996304b0ef0e3336148e6a4107334631e6b2bdb9668b49",
+        "2953a822aa7060ffcd365056fbe65063f90901a7e37a6495940988a9d5fb32b5",
     ),
     (
         "f1457315",
-        "1aacc1610879668916588baabb68e64e300a1c4b8d5bdeae2c009a0d8bc39174",
+        "59125d1e40ce5da4520b9b1e36acba3b1915fd37e76502f3e0ff3cea8fe005d4",
     ),
     (
         "f96f4a33",
-        "01c1e9f553f0ab68a13a150f090f70fd1cd76b388c893226ee5c5e8711963583",
+        "96c71c59bdfaf4a74446d080c74104b4acc755e67a38e0dcea072d6f3dcf2c85",
     ),
     (
         "a46b41d6",
-        "7a781ef5464fdc70d8c882fce24161acf7c1dea04e5241bce6a543549d6ccfbe",
+        "ee28d16489ae59d9a6f2a28a023359249f86b89285ba2ae9f3cd9687f5674f71",
     ),
     (
         "5a38b83d",
-        "bf098ce4d33c352144c4572dfce46653ace6fbc495692c71f9de6862bc6617aa",
+        "2f0a9aef7a44c324f5a40ae8351f5ff61865adac998ab33f59e9da971785ec25",
     ),
     (
         "733a5fb4",
-        "253339ac1d3e2319f7ab6a594278c3b85a7eb8de95f6e778222185fc46efa4df",
+        "ba015fe71b87e9ec50949094c4e79fa2d36074de25a6ad3da541ed33b7caaa1e",
+    ),
+    (
+        "9a2cf4eb",
+        "8289a49094937e36ffebf859e764f476fad3f18fed95ebf39ff61de4631e3e72",
     ),
 ];
 

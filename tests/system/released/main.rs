@@ -1,8 +1,8 @@
-//! What released versions stored still opens, and applications that were written against them still
-//! work. The material is in `tests/released`, and `tests/support/freeze/README.md` describes it.
+//! What released versions stored still opens. The samples are in `tests/released`, and
+//! `tests/support/freeze/README.md` describes them.
 //!
-//! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq and Python, and either root or
-//! user namespaces.
+//! The tests need `unshare`, `nsenter`, libfaketime, curl, dig, jq, nginx and Python, and either
+//! root or user namespaces.
 #![allow(clippy::unwrap_used, reason = "a test's helpers fail as tests do")]
 
 mod certificates;
@@ -13,5 +13,6 @@ mod offline_backups;
 mod release;
 mod since_5a38b83d;
 mod since_733a5fb4;
+mod since_9a2cf4eb;
 mod since_a46b41d6;
 mod since_f1457315;
