@@ -113,7 +113,7 @@ class TestOneCluster:
     def test_no_private_key_leaves_the_voters_and_proxies(self, shared: HttpsCluster) -> None:
         keys = [file.read_bytes().splitlines()[2] for file in shared.proxies[0].nginx.folder.rglob("*.key")]
         assert len(keys) == 4
-        shared.founder.hivemind("grants", "off")
+        shared.founder.hivemind("grants", "off", "--yes")
         texts = [log.read_bytes() for log in shared.folder.glob("*.log")]
         for node in (shared.founder, shared.host, shared.proxies[0].node):
             for path in ["acme", "http-routes", "streams", "timeline", "problems", "kv?table=.acme", "streams/.acme/records"]:
@@ -167,7 +167,9 @@ class TestOneCluster:
 
     def test_after_disable_the_sites_stay_and_nothing_is_ordered(self, shared: HttpsCluster) -> None:
         before = (shared.wait_for(WWW), shared.ca.orders())
-        shared.founder.hivemind("acme", "disable")
+        with pytest.raises(CommandError, match="--yes"):
+            shared.founder.hivemind("acme", "disable")
+        shared.founder.hivemind("acme", "disable", "--yes")
         shared.publish(route(WWW), route(f"new.{DOMAIN}"))
         until(lambda: set(problems(shared)) == {f"certificate/{WWW}", f"certificate/new.{DOMAIN}"})
         assert (shared.wait_for(WWW), shared.ca.orders()) == before

@@ -1,15 +1,13 @@
 """Stories of the HTTP clients whose only endpoint is the daemon of their host. It restarts, or loses its voter."""
 
-import os
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
 from drivers import COMMANDS, TIMEOUT, Driver, Failure
-from harness import PROGRAMS, Cluster, Node, run, until
+from harness import PROGRAMS, Cluster, Node, until
 from harness.release import released_programs
 
 ENDPOINT = "http://192.0.2.1:8080"

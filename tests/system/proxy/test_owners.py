@@ -1,13 +1,11 @@
 """A site keeps working while its hosts leave, die and return, also on a proxy that starts afterwards."""
 
 import json
-import os
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
-from harness import PROGRAMS, Cluster, Node, run, send, until
+from harness import Cluster, Node, send, until
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
 

@@ -1,14 +1,13 @@
 """No reader gives a worker to clients, in this version or in the last release."""
 
 import json
-import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from harness import PROGRAMS, Cluster, Node, run, send, until
+from harness import PROGRAMS, Cluster, Node, send, until
 from harness.dns_client import TYPES, lookup
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
