@@ -54,11 +54,7 @@ pub(crate) async fn run(
             "no result within {} s{separator}{line}",
             timeout.as_secs_f64()
         )),
-        ProcessEnd::Stopped => Err("stopped".to_owned()),
-        ProcessEnd::OutputLimitExceeded => Err(format!(
-            "killed because it printed more than {} bytes",
-            process.limits.output
-        )),
+        ProcessEnd::Stopped | ProcessEnd::OutputLimitExceeded => Err("stopped".to_owned()),
     }
 }
 

@@ -11,8 +11,8 @@ const INITIAL_PID_NAMESPACE: u64 = 0xEFFF_FFFC;
 /// What a program and the processes that it starts may use. `u64::MAX` stands for no limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Maximum size of the output, in bytes. The program is killed if it prints more. Default: 64
-    /// KiB.
+    /// Maximum size of the output, in bytes. If the program prints more, `run` drops the rest, and
+    /// `stream` kills it. Default: 64 KiB.
     pub output: usize,
     /// Maximum memory that each process can allocate, in bytes. Default: 512 MiB.
     pub memory: u64,

@@ -117,7 +117,8 @@ pub enum ProcessEnd {
     Signaled(i32),
     /// It was killed because it ran until the deadline.
     DeadlineExceeded,
-    /// It was killed because it printed more than [`Limits::output`].
+    /// It was killed because it printed more than [`Limits::output`]. Only from
+    /// [`Process::stream`].
     OutputLimitExceeded,
     /// It was stopped on request. Only from [`Process::stream`].
     Stopped,
@@ -173,7 +174,7 @@ impl Process {
         let limit = self.limits.output;
         let end = {
             let mut read = pin!(async {
-                tokio::try_join!(
+                tokio::join!(
                     read_all(stdout, &mut printed, limit),
                     read_all(stderr, &mut errors, limit)
                 )
@@ -182,27 +183,17 @@ impl Process {
             let mut is_reading = true;
             let end = loop {
                 tokio::select! {
-                    result = &mut read, if is_reading => match result {
-                        Ok(_) => is_reading = false,
-                        Err(LimitExceeded) => break ProcessEnd::OutputLimitExceeded,
-                    },
+                    _ = &mut read, if is_reading => is_reading = false,
                     status = child.wait() => break end_of(status?),
                     () = &mut deadline => break ProcessEnd::DeadlineExceeded,
                 }
             };
             drop(group);
             let has_ended = matches!(end, ProcessEnd::Exited(_) | ProcessEnd::Signaled(_));
-            if has_ended
-                && is_reading
-                && matches!(
-                    timeout(LAST_OUTPUT_TIMEOUT, read).await,
-                    Ok(Err(LimitExceeded))
-                )
-            {
-                ProcessEnd::OutputLimitExceeded
-            } else {
-                end
+            if has_ended && is_reading {
+                let _elapsed = timeout(LAST_OUTPUT_TIMEOUT, read).await;
             }
+            end
         };
         drop(launcher);
         Ok(ProcessOutput {
@@ -475,20 +466,13 @@ async fn reap(group: Pid) {
 /// A program printed more than it may.
 struct LimitExceeded;
 
-/// Reads until the stream is closed, or has more than `limit` bytes.
-async fn read_all(
-    mut stream: impl AsyncRead + Unpin,
-    output: &mut Vec<u8>,
-    limit: usize,
-) -> Result<(), LimitExceeded> {
+/// Reads until the stream is closed, and keeps its first `limit` bytes.
+async fn read_all(mut stream: impl AsyncRead + Unpin, output: &mut Vec<u8>, limit: usize) {
     // The stream of a killed process may end with an error, which is the same as its end.
     while stream.read_buf(output).await.is_ok_and(|length| length > 0) {
-        if output.len() > limit {
-            output.truncate(limit);
-            return Err(LimitExceeded);
-        }
+        output.truncate(limit);
+        output.reserve(8 << 10);
     }
-    Ok(())
 }
 
 fn end_of(status: ExitStatus) -> ProcessEnd {

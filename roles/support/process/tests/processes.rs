@@ -121,14 +121,14 @@ async fn a_program_is_killed_when_nobody_waits_for_it_any_more() {
 }
 
 #[tokio::test]
-async fn a_program_that_prints_without_end_is_killed() {
-    let output = shell("while :; do echo yes; done").run().await.unwrap();
+async fn output_beyond_the_limit_is_dropped_and_the_program_goes_on() {
+    let script = "head -c 1000000 /dev/zero; head -c 1000000 /dev/zero >&2; exit 3";
+    let output = shell(script).run().await.unwrap();
+    let limit = Limits::default().output;
     assert_eq!(
-        (output.end, output.stdout.len()),
-        (ProcessEnd::OutputLimitExceeded, Limits::default().output)
+        (output.end, output.stdout.len(), output.stderr.len()),
+        (ProcessEnd::Exited(3), limit, limit)
     );
-    let large = shell("head -c 70000 /dev/zero >&2").run().await.unwrap();
-    assert_eq!(large.end, ProcessEnd::OutputLimitExceeded);
 }
 
 #[tokio::test]
