@@ -209,7 +209,7 @@ pub struct InstanceRegistration {
     #[schemars(extend("anyOf" = [program(), { "type": "null" }]))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check: Option<Vec<String>>,
-    /// What clients get if the checks of all instances fail: `all` or `empty`. Default: `empty`.
+    /// What clients get if the checks of all instances fail: `all` or `empty`. Default: `all`.
     #[schemars(regex(pattern = "^(all|empty)$"))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when_all_fail: Option<String>,

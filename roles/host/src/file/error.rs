@@ -106,7 +106,7 @@ pub enum FileProblem {
     )]
     WrongHostName { name: String, expected: String },
     /// The host exceeds a limit that applies to all its files together.
-    #[error("too many {what}: a host can have at most {max} in all its files; remove some")]
+    #[error("too many {what}: a host can have at most {max} in total; remove some")]
     TooManyInHost { what: &'static str, max: usize },
     /// The entries of one kind, from all files of the host, do not fit into a section.
     #[error("the {what} of this host need {size} bytes; the maximum is {max}; remove some")]

@@ -99,6 +99,8 @@ pub(crate) struct HealthChecks {
     /// When the next change of an output may be accepted.
     next_output: Instant,
     failures: BTreeMap<CheckKey, Failure>,
+    /// The first output of each current warning.
+    warnings: BTreeMap<CheckKey, String>,
     slots: Arc<ProbeSlots>,
     /// Gets the failures of the tasks.
     problems: ProblemSources,
@@ -173,6 +175,7 @@ impl HealthChecks {
             next_status: Instant::now(),
             next_output: Instant::now(),
             failures: BTreeMap::new(),
+            warnings: BTreeMap::new(),
             slots: ProbeSlots::new(problems.source()),
             problems,
         }
@@ -192,6 +195,7 @@ impl HealthChecks {
             .send_modify(|results| results.retain(|key, _| stays(key)));
         self.accepted.retain(|key, _| stays(key));
         self.failures.retain(|key, _| stays(key));
+        self.warnings.retain(|key, _| stays(key));
         self.expiries.clear();
         self.start(definitions, reports);
     }
@@ -437,6 +441,12 @@ impl HealthChecks {
             } else {
                 self.failures.remove(key);
             }
+            if health.status == HealthStatus::Warning {
+                let warning = self.warnings.entry(key.clone());
+                warning.or_insert_with(|| health.output.clone());
+            } else {
+                self.warnings.remove(key);
+            }
         }
         true
     }
@@ -617,18 +627,21 @@ impl HealthChecks {
         self.failures.get(key).map(|failure| failure.since)
     }
 
-    /// The failing checks of the published services that are not drained, and the flapping ones. A
-    /// problem stays the same while a check fails.
+    /// The checks with a failure or a warning, unless their services are drained, and the flapping
+    /// instances. A problem stays the same while the status of its check does.
     pub(crate) fn problems(&self, published: &HostServices) -> Vec<Symptom> {
         let entries = by_key(&published.entries);
-        let describe = |(key, failure): (&CheckKey, &Failure)| {
-            let output = if failure.output.is_empty() {
+        let describe = |key: &CheckKey, name: &str, state: &str, output: &str| {
+            let output = if output.is_empty() {
                 "`hivemind service list` shows its state"
             } else {
-                &failure.output
+                output
             };
             let Some(service) = &key.service else {
-                let message = format!("the health check {:?} of the host fails: {output}", key.id);
+                let message = format!(
+                    "the health check {:?} of the host {state}: {output}",
+                    key.id
+                );
                 return Some(Symptom::new(
                     ProblemKind::Role,
                     &format!("check/{}", key.id),
@@ -647,18 +660,25 @@ impl HealthChecks {
                 format!(" on port {}", entry.port)
             };
             let message = format!(
-                "the health check of the service `{}`{port}{id} fails: {output}",
+                "the health check of the service `{}`{port}{id} {state}: {output}",
                 entry.label(),
             );
-            // The voters report the loss of the last instance with the same id.
             Some(
-                Symptom::new(ProblemKind::Role, "unhealthy", message)
+                Symptom::new(ProblemKind::Role, name, message)
                     .about(ProblemSubject::Service(entry.label().to_string())),
             )
         };
-        self.failures
+        // The voters report the loss of the last instance with the same id.
+        let failures = self
+            .failures
             .iter()
-            .filter_map(describe)
+            .filter_map(|(key, failure)| describe(key, "unhealthy", "fails", &failure.output));
+        let warnings = self
+            .warnings
+            .iter()
+            .filter_map(|(key, output)| describe(key, "check-warning", "has a warning", output));
+        failures
+            .chain(warnings)
             .map(|symptom| symptom.expected(ExpectedDuring::Drain))
             .chain(self.flaps.problems())
             .collect()

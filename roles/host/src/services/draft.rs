@@ -308,7 +308,10 @@ impl Draft<'_> {
             .into_iter()
             .partition(|(key, _)| key.starts_with("check"));
         own.entry("weight").or_insert(DEFAULT_WEIGHT.into());
-        own.entry("when_all_fail").or_insert("empty".into());
+        // That format has no other choice for an instance with an id.
+        if self.request.needs_released_format {
+            own.entry("when_all_fail").or_insert("empty".into());
+        }
         let mut entry: ServiceEntry = from_keys(own)?;
         entry.credential = self.request.requester.credential;
         let of_checks: Table = from_keys(of_checks)?;

@@ -495,11 +495,7 @@ impl OwnServices {
         let in_files = merged.or_else(|| self.in_files.clone()).unwrap_or_default();
         let services = next.with_drains(in_files.and(&next.with_id).without_results());
         self.check_size(&services, request, effects)
-            .map_err(|error| {
-                Conflict(format!(
-                    "nothing was changed, because this host would exceed a limit: {error}"
-                ))
-            })?;
+            .map_err(registered_file::exceeds_limit)?;
         let is_released_format = || {
             !effects.has_new_options
                 && tables

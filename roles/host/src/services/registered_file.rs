@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use toml::Table;
 
 use super::store::write;
-use crate::file::{HostDefinition, REGISTERED_SERVICES_FILE};
+use crate::file::{FileProblem, HostDefinition, HostFileError, REGISTERED_SERVICES_FILE};
 use crate::file_content::FileContent;
 use crate::folder_change::FolderUpdate;
 use crate::merged_files::MergedHost;
@@ -186,6 +186,11 @@ impl RegisteredFile {
             Ok(merged) => Ok(Some(merged)),
             Err(errors) if errors.len() < host.errors().len() => Ok(None),
             Err(errors) => {
+                if host.errors().is_empty()
+                    && let Some(error) = errors.iter().find(|error| is_about_limit(error))
+                {
+                    return Err(exceeds_limit(&error.problem));
+                }
                 let errors: Vec<String> = errors
                     .iter()
                     .take(QUOTED_ERRORS)
@@ -222,4 +227,17 @@ impl RegisteredFile {
             .await
             .ok_or_else(stopped)
     }
+}
+
+fn is_about_limit(error: &HostFileError) -> bool {
+    matches!(
+        error.problem,
+        FileProblem::TooManyInHost { .. } | FileProblem::SectionTooLarge { .. }
+    )
+}
+
+pub(super) fn exceeds_limit(reason: impl std::fmt::Display) -> ServiceRequestError {
+    Conflict(format!(
+        "nothing was changed, because this host would exceed a limit: {reason}"
+    ))
 }
