@@ -87,6 +87,9 @@ fn the_unprivileged_daemon_configures_the_nginx_of_the_system() {
     wait_for("502 Bad Gateway");
 
     machine.sh("mkdir -p /etc/nginx/conf.d/hivemind.certificates; touch /etc/nginx/conf.d/hivemind.certificates/a.key");
-    machine.sh("dpkg --purge hivemind");
+    let purged = machine.sh("dpkg --purge hivemind");
+    machine.sh("cd /etc/nginx/conf.d; test -s hivemind.conf -a -e hivemind.certificates/a.key");
+    let advice = purged.lines().find_map(|line| line.split_once("run: "));
+    machine.sh(advice.unwrap_or_else(|| panic!("{purged}")).1);
     assert_eq!(machine.sh("ls /etc/nginx/conf.d"), "backend.conf\n");
 }
