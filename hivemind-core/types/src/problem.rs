@@ -64,8 +64,9 @@ pub enum ProblemKind {
     /// Remedy: Enable the missing role on a host.
     MissingRole,
     /// A role or background task does not work. This includes invalid host files, entries that
-    /// cannot be served, failing health checks and stuck templates. It is critical if a service has
-    /// no healthy instance, if a route that has worked gets only errors, or if nginx fails.
+    /// cannot be served, health checks with a failure or a warning, stuck templates, and full
+    /// listeners of the HTTP API. It is critical if a service has no healthy instance, if a route
+    /// that has worked gets only errors, or if nginx fails.
     ///
     /// Remedy: `hivemind check` finds errors in host files, and `hivemind services` shows why an
     /// instance fails. Otherwise, read the host's log.

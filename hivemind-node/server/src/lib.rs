@@ -34,11 +34,11 @@ mod settings;
 mod state;
 mod tls;
 
+pub use limits::admission::raise_file_limit;
 pub use listener::unix_socket::UnixSocketError;
 pub use routes::document;
 pub use server::{HttpBindError, HttpListener, HttpServer, web_hook_settings};
 pub use settings::{HttpLimits, HttpSettings, LateAddress, LiteNodes, SettingsRequest};
-pub use state::raise_file_limit;
 pub use tls::browser_certificate::{CertificateFiles, tls_for_browsers};
 
 // Version 0.1.1 has exported these from here.

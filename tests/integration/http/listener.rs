@@ -159,12 +159,12 @@ async fn cluster_with_large_key(
 }
 
 #[tokio::test]
-async fn a_client_that_does_not_read_makes_room_for_the_next_tls_connection_of_its_network() {
+async fn a_client_that_does_not_read_makes_room_for_the_next_tls_connection() {
     let (server, client) = tls();
     let cluster = cluster_with_large_key(
         Some(server),
         HttpLimits {
-            connections: 8,
+            connections: 1,
             ..limits()
         },
     )

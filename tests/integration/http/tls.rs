@@ -255,7 +255,6 @@ async fn stalled_and_too_frequent_handshakes_are_closed() {
         &authority,
         HttpLimits {
             request_timeout: Duration::from_secs(2),
-            handshakes: 1,
             ..limits()
         },
     )
@@ -331,11 +330,8 @@ async fn silent_connections_of_one_address_do_not_block_others() {
             .unwrap()
             .starts_with("HTTP/1.1 200 ")
     );
-    server.wait_for_rejection(&authority, "too_many").await;
-    for mut silent in silent {
-        let _ = within("the connection is closed", silent.read(&mut [0])).await;
-    }
-    server.wait_for_rejection(&authority, "timeout").await;
+    let closed = within("the oldest is closed", silent[0].read(&mut [0])).await;
+    assert_eq!(closed.unwrap(), 0);
     assert!(
         server
             .get(&TlsClient::of(&authority), "voter1", "/healthz")

@@ -32,7 +32,7 @@ fn the_rate_limit_of_the_http_api_is_a_setting() {
     let host = Host::new();
     let at = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&at).success();
-    host.edit_settings("# max_rate = 200", "max_rate = 1");
+    host.edit_settings("[http]\n", "[http]\nmax_rate = 1\n");
     let _daemon = host.start_daemon();
     // The default allows all of them.
     let responses: Vec<String> = (0..100)

@@ -84,7 +84,6 @@ fn clients_that_do_not_read_share_one_budget_and_others_are_served() {
     let list = receive(tcp("GET /app", ""));
     let before = peak_memory(&daemon);
 
-    // As many as a listener accepts.
     let reads = [
         ("GET /app", ""),
         ("GET /api/v1/kv", ""),

@@ -41,6 +41,9 @@ pub(crate) const LARGE_BYTES: usize = 4 << 10;
 const MAX_BATCH_BYTES: usize = 256 << 10;
 /// Further commands of a size class wait while its open batches have this many bytes.
 const MAX_OPEN_BYTES: usize = 2 << 20;
+/// The maximum number of commands without an outcome. Thousands of clients can renew their leases
+/// at once, and should wait instead of hearing that the region is busy.
+const MAX_CALLS: usize = 16_384;
 /// A command that has waited this long for capacity is refused as busy.
 const MAX_WAITING_TIME: Duration = Duration::from_secs(60);
 /// See [`Call::has_extended_timeout`].
@@ -130,7 +133,7 @@ impl Writes {
                 },
             );
         }
-        if self.calls > ctx.settings.raft.max_proposals {
+        if self.calls > MAX_CALLS {
             return self.finish(call, GroupOutcome::Busy);
         }
         let queue = &mut self.queues[usize::from(bytes > LARGE_BYTES)];

@@ -44,8 +44,6 @@ pub struct EffectiveSettings {
     pub(crate) metrics_listen: Vec<MetricsAddress>,
     pub(crate) web_hook_proxy: Option<HttpProxy>,
     pub(crate) offline: OfflineSettings,
-    /// Whether the operator has set `http.max_rate`.
-    pub(crate) has_max_rate: bool,
     /// Each setting with its origin.
     pub values: Vec<DaemonSetting>,
     /// Why the name or an address was not found. That can change, for example when the network is
@@ -116,7 +114,6 @@ impl EffectiveSettings {
             .unwrap_or_default();
         let site = document.peek("site", read_site).flatten();
         let offline = OfflineSettings::read(&mut document);
-        let has_max_rate = document.origin_of("http.max_rate").is_some();
         let settings = read_settings(&mut document);
         let (settings, token_file) = document.finish(settings.zip(token_file))?;
         Ok(EffectiveSettings {
@@ -127,7 +124,6 @@ impl EffectiveSettings {
             metrics_listen,
             web_hook_proxy,
             offline,
-            has_max_rate,
             values,
             missing,
             sources: sources.clone(),

@@ -28,9 +28,9 @@ use crate::measurements::Measurements;
 /// Requests that may wait for a response. At this limit, the driver stops taking requests from the
 /// queue.
 pub(super) const MAX_PENDING: usize = 4096;
-/// Queries that need no quorum have a limit of their own, because those of watchers wait for
-/// seconds.
-const MAX_LOCAL_QUERIES: usize = 32_768;
+/// Requests that wait in the channel to a region have a limit of their own, so that they do not
+/// block all others. These are commands, and the queries of watchers, which wait for seconds.
+const MAX_IN_CHANNELS: usize = 65_536;
 
 /// A request with the channel for its response. The driver ignores it if the receiver is gone.
 #[derive(Debug)]
@@ -203,7 +203,8 @@ pub(super) struct PendingRequests {
     next: u64,
     /// The channel of each request, and when the request was accepted.
     senders: FxHashMap<RequestId, (ResponseSender, Instant)>,
-    local_queries: FxHashSet<RequestId>,
+    /// See [`MAX_IN_CHANNELS`].
+    in_channels: FxHashSet<RequestId>,
     now: Instant,
     measurements: Arc<Measurements>,
 }
@@ -213,7 +214,7 @@ impl PendingRequests {
         PendingRequests {
             next: 0,
             senders: FxHashMap::default(),
-            local_queries: FxHashSet::default(),
+            in_channels: FxHashSet::default(),
             now: Instant::now(),
             measurements,
         }
@@ -226,8 +227,8 @@ impl PendingRequests {
     }
 
     pub(super) fn has_capacity(&self) -> bool {
-        self.senders.len() - self.local_queries.len() < MAX_PENDING
-            && self.local_queries.len() < MAX_LOCAL_QUERIES
+        self.senders.len() - self.in_channels.len() < MAX_PENDING
+            && self.in_channels.len() < MAX_IN_CHANNELS
     }
 
     /// Like [`accept`](Self::accept), for a section that the driver itself publishes.
@@ -243,6 +244,9 @@ impl PendingRequests {
     pub(super) fn accept(&mut self, request: Request) -> AcceptedRequest {
         let id = RequestId(self.next);
         self.next += 1;
+        if matches!(request, Request::ProposeToGroup { .. }) {
+            self.in_channels.insert(id);
+        }
         let (input, sender) = match request {
             Request::Publish { sections, response } => (
                 MachineInput::Publish {
@@ -301,7 +305,7 @@ impl PendingRequests {
                 is_linearizable,
                 response,
             } => {
-                self.local_queries.extend((!is_linearizable).then_some(id));
+                self.in_channels.extend((!is_linearizable).then_some(id));
                 (
                     MachineInput::QueryGroup {
                         request: id,
@@ -355,7 +359,7 @@ impl PendingRequests {
 
     /// Sends a reply to the channel that waits for it. Ignores a closed channel.
     pub(super) fn answer(&mut self, request: RequestId, reply: Reply) {
-        self.local_queries.remove(&request);
+        self.in_channels.remove(&request);
         let Some((sender, accepted)) = self.senders.remove(&request) else {
             debug_assert!(false, "the machine answered a request twice: {reply:?}");
             return;

@@ -8,7 +8,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::ops::RangeInclusive;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
@@ -27,8 +28,9 @@ use crate::NodeHandle;
 /// How long a member may take to accept a tunnel, and a client to begin one, besides some round
 /// trips.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(2);
-/// The number of tunnels that one connection can have at once.
-const MAX_STREAMS: u32 = 64;
+/// The number of tunnels that one connection can have at once. QUIC needs memory for each that it
+/// permits, so the limit starts low, and stays at twice the number that are open.
+const STREAMS: RangeInclusive<u32> = 64..=32_768;
 /// The bytes that a client may send ahead, on all its tunnels.
 const RECEIVE_WINDOW: u32 = 256 << 10;
 /// A node keeps connections to this many members: usually a voter and an observer.
@@ -45,6 +47,8 @@ pub struct Tunnel {
     pub peer: SocketAddr,
     /// Reads and writes the bytes.
     pub stream: tokio::io::Join<RecvStream, SendStream>,
+    /// Its clones count the open tunnels of a connection. Keep it as long as the stream.
+    pub count: Arc<()>,
 }
 
 /// Both ends of the tunnels of a node. Clones are the same.
@@ -58,6 +62,8 @@ struct TunnelEnds {
     /// The last connections that this node has opened, each with the key of its member. Further
     /// tunnels need no handshake.
     connections: Vec<(PublicKey, Connection)>,
+    /// The locks of the addresses that this node is dialing.
+    dialing: BTreeMap<SocketAddr, Weak<tokio::sync::Mutex<()>>>,
     /// The members that have a connection to this node, by the [`Tunnel::peer`] of its tunnels.
     clients: BTreeMap<SocketAddr, PublicKey>,
 }
@@ -65,6 +71,17 @@ struct TunnelEnds {
 impl Tunnels {
     fn lock(&self) -> MutexGuard<'_, TunnelEnds> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn dial_lock(&self, address: SocketAddr) -> Arc<tokio::sync::Mutex<()>> {
+        let dialing = &mut self.lock().dialing;
+        dialing.retain(|_, lock| lock.strong_count() > 0);
+        let lock = dialing
+            .get(&address)
+            .and_then(Weak::upgrade)
+            .unwrap_or_default();
+        dialing.insert(address, Arc::downgrade(&lock));
+        lock
     }
 }
 
@@ -145,15 +162,34 @@ pub async fn try_open_tunnel(
         .collect();
     let mut errors = Vec::new();
     for (member, address) in candidates {
-        match dial(node, member, address, RpcClient::for_long_waits).await {
-            Ok((tunnel, connection)) => {
-                keep_connection(node, member.key, connection);
-                return Ok(tunnel);
-            }
+        match dial_or_share(node, member, address).await {
+            Ok(tunnel) => return Ok(tunnel),
             Err(cause) => errors.push(RpcError::at(&member.name, address, cause)),
         }
     }
     Err(errors)
+}
+
+/// Opens a tunnel on a new connection, and keeps that. Concurrent requests share one, because a
+/// member accepts only a few connections from each host.
+async fn dial_or_share(
+    node: &NodeHandle,
+    member: &MemberInfo,
+    address: SocketAddr,
+) -> Result<Tunnel, Cause> {
+    let lock = node.tunnels.dial_lock(address);
+    let patience = extended_timeout(OPEN_TIMEOUT, node.transport.round_trip_to(&member.key));
+    let turn = timeout(patience, lock.lock())
+        .await
+        .map_err(|_elapsed| Cause::ConnectTimeout)?;
+    let kept = node.tunnels.lock().connections.clone();
+    if let Some((_, connection)) = kept.iter().find(|(key, _)| *key == member.key) {
+        drop(turn);
+        return within(open_timeout(connection), open(connection)).await;
+    }
+    let (tunnel, connection) = dial(node, member, address, RpcClient::for_long_waits).await?;
+    keep_connection(node, member.key, connection);
+    Ok(tunnel)
 }
 
 /// Opens a new connection with its first tunnel, and logs a failure.
@@ -205,6 +241,7 @@ async fn open(connection: &Connection) -> Result<Tunnel, Cause> {
     Ok(Tunnel {
         peer: connection.remote_address(),
         stream: tokio::io::join(receive, send),
+        count: Arc::default(),
     })
 }
 
@@ -216,7 +253,6 @@ pub(crate) async fn accept_tunnels(
     connection: &Connection,
     first: (SendStream, RecvStream),
 ) {
-    connection.set_max_concurrent_bi_streams(VarInt::from_u32(MAX_STREAMS));
     connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
     let peer = connection.remote_address();
     node.tunnels.lock().clients.insert(peer, key);
@@ -239,7 +275,11 @@ async fn accept(
     (mut send, mut receive): (SendStream, RecvStream),
 ) -> Result<(), Cause> {
     let expected = codec::encode(&EnrollmentRequest::Tunnel);
+    let count = Arc::new(());
     loop {
+        let wanted = u32::try_from(2 * Arc::strong_count(&count)).unwrap_or(u32::MAX);
+        let limit = wanted.clamp(*STREAMS.start(), *STREAMS.end());
+        connection.set_max_concurrent_bi_streams(VarInt::from_u32(limit));
         let Some(server) = node.tunnels.lock().server.clone() else {
             return Ok(());
         };
@@ -253,6 +293,7 @@ async fn accept(
         permit.send(Tunnel {
             peer,
             stream: tokio::io::join(receive, send),
+            count: Arc::clone(&count),
         });
         let mut start = vec![0; expected.len()];
         (send, receive) = connection.accept_bi().await?;

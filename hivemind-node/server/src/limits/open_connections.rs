@@ -1,24 +1,24 @@
 //! Tracks which connections make no progress, so that the server can close them when other clients
 //! need what they hold.
 
-use std::net::IpAddr;
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
-
-use crate::client_addr::ClientAddr;
+use tokio::time::Instant;
 
 /// A connection is stalled if its client has not read, or has not sent its next request, for this
 /// time.
 pub(crate) const STALL_TIME: Duration = Duration::from_secs(2);
 /// How often a client that waits looks for a stalled connection.
 pub(crate) const STALL_POLL: Duration = Duration::from_millis(100);
-/// The pause between two attempts to take what a closed connection has held, and the number of
-/// these attempts.
-const RELEASE_POLL: (Duration, u32) = (Duration::from_millis(2), 500);
+/// An untrusted connection is *large* once it has received this many bytes, because its buffers
+/// have then grown.
+const LARGE_BYTES: usize = 32 << 10;
+/// The maximum number of such connections.
+const MAX_LARGE: usize = 256;
 /// The maximum number of connections whose buffers are full. There may be thousands of streams, and
 /// the budget does not count these buffers.
 const MAX_BLOCKED: usize = 1_024;
@@ -35,8 +35,8 @@ pub(crate) enum Phase {
 #[derive(Debug)]
 struct Activity {
     phase: Phase,
-    /// The client, if the connection has the slot of a stream.
-    stream_client: Option<ClientAddr>,
+    /// The bytes that the client has sent. `None` once the connection is trusted.
+    untrusted_bytes: Option<usize>,
     /// Whether a write waits until the client reads.
     is_blocked: bool,
     /// The time of the last progress.
@@ -46,10 +46,7 @@ struct Activity {
 /// An accepted connection, and its progress.
 #[derive(Debug)]
 pub(crate) struct OpenConnection {
-    /// The number of the listener that has accepted it.
-    pub(crate) listener: usize,
-    /// The network of the client. `None` for the Unix socket.
-    pub(crate) network: Option<IpAddr>,
+    opened: Instant,
     /// Its part of the [budget](super::response_budget), in bytes.
     pub(crate) reserved: AtomicUsize,
     activity: Mutex<Activity>,
@@ -62,12 +59,34 @@ impl OpenConnection {
         self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn stream_client(&self) -> Option<ClientAddr> {
-        self.activity().stream_client
+    /// Notes that the client has shown a valid credential, or needs none. Until then, the
+    /// connection is the first to be closed for other clients.
+    pub(crate) fn trust(&self) {
+        if self.activity().untrusted_bytes.take().is_some()
+            && let Some(all) = self.all.upgrade()
+        {
+            all.untrusted.fetch_sub(1, Ordering::Relaxed);
+        }
     }
 
-    pub(crate) fn set_stream_client(&self, client: Option<ClientAddr>) {
-        self.activity().stream_client = client;
+    pub(crate) fn is_trusted(&self) -> bool {
+        self.activity().untrusted_bytes.is_none()
+    }
+
+    /// Notes that the client has sent bytes.
+    pub(crate) fn note_read(self: &Arc<Self>, bytes: usize) {
+        let mut activity = self.activity();
+        let Some(before) = activity.untrusted_bytes else {
+            return;
+        };
+        let after = before.saturating_add(bytes);
+        activity.untrusted_bytes = Some(after);
+        drop(activity);
+        if (before..after).contains(&LARGE_BYTES)
+            && let Some(all) = self.all.upgrade()
+        {
+            all.add_large(self);
+        }
     }
 
     pub(crate) fn set_phase(&self, phase: Phase) {
@@ -117,44 +136,50 @@ impl OpenConnection {
     }
 }
 
+impl Drop for OpenConnection {
+    fn drop(&mut self) {
+        let Some(all) = self.all.upgrade() else {
+            return;
+        };
+        all.count.fetch_sub(1, Ordering::Relaxed);
+        if !self.is_trusted() {
+            all.untrusted.fetch_sub(1, Ordering::Relaxed);
+        }
+    }
+}
+
 /// The connections of all listeners of a server.
 #[derive(Debug, Default)]
 pub(crate) struct OpenConnections {
+    /// In the order in which they were opened.
     all: Mutex<Vec<Weak<OpenConnection>>>,
-    listeners: AtomicUsize,
+    /// See [`LARGE_BYTES`]. The oldest is the first.
+    large: Mutex<VecDeque<Weak<OpenConnection>>>,
+    count: AtomicUsize,
+    untrusted: AtomicUsize,
     closed: AtomicU64,
     /// How often a write was blocked.
     blocked_writes: AtomicUsize,
 }
 
 impl OpenConnections {
-    /// The number for a new listener.
-    pub(crate) fn add_listener(&self) -> usize {
-        self.listeners.fetch_add(1, Ordering::Relaxed)
-    }
-
     /// Tracks a new connection until it is dropped.
-    pub(crate) fn add(
-        self: &Arc<Self>,
-        listener: usize,
-        network: Option<IpAddr>,
-    ) -> Arc<OpenConnection> {
-        let activity = Mutex::new(Activity {
-            phase: Phase::Handling,
-            stream_client: None,
-            is_blocked: false,
-            since: Instant::now(),
-        });
-        let reserved = AtomicUsize::new(0);
-        let is_closing = watch::Sender::new(false);
+    pub(crate) fn add(self: &Arc<Self>) -> Arc<OpenConnection> {
+        let opened = Instant::now();
         let connection = Arc::new(OpenConnection {
-            listener,
-            network,
-            reserved,
-            activity,
-            is_closing,
+            opened,
+            reserved: AtomicUsize::new(0),
+            activity: Mutex::new(Activity {
+                phase: Phase::Handling,
+                untrusted_bytes: Some(0),
+                is_blocked: false,
+                since: opened,
+            }),
+            is_closing: watch::Sender::new(false),
             all: Arc::downgrade(self),
         });
+        self.count.fetch_add(1, Ordering::Relaxed);
+        self.untrusted.fetch_add(1, Ordering::Relaxed);
         let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() == all.capacity() {
             all.retain(|other| other.strong_count() > 0);
@@ -163,6 +188,24 @@ impl OpenConnections {
         }
         all.push(Arc::downgrade(&connection));
         connection
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.count.load(Ordering::Relaxed)
+    }
+
+    /// The number of connections that are not [trusted](OpenConnection::trust).
+    pub(crate) fn untrusted(&self) -> usize {
+        self.untrusted.load(Ordering::Relaxed)
+    }
+
+    /// The untrusted connections that have been open for at least this time, with the oldest first.
+    pub(crate) fn untrusted_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
+        let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter()
+            .filter_map(Weak::upgrade)
+            .filter(|connection| !connection.is_trusted() && connection.opened.elapsed() >= time)
+            .collect()
     }
 
     /// The connections that have waited for their clients for at least this time, with the longest
@@ -181,6 +224,19 @@ impl OpenConnections {
             .into_iter()
             .map(|(_, connection)| connection)
             .collect()
+    }
+
+    /// Notes that an untrusted connection has become large, and closes the oldest one above
+    /// [`MAX_LARGE`].
+    fn add_large(&self, connection: &Arc<OpenConnection>) {
+        let mut large = self.large.lock().unwrap_or_else(PoisonError::into_inner);
+        large.retain(|other| other.upgrade().is_some_and(|other| !other.is_trusted()));
+        large.push_back(Arc::downgrade(connection));
+        if large.len() > MAX_LARGE
+            && let Some(oldest) = large.pop_front().as_ref().and_then(Weak::upgrade)
+        {
+            self.close(&oldest);
+        }
     }
 
     /// Closes the connections above [`MAX_BLOCKED`] that have been blocked for longest. It looks
@@ -212,41 +268,30 @@ impl OpenConnections {
     pub(crate) fn closed(&self) -> u64 {
         self.closed.load(Ordering::Relaxed)
     }
-
-    /// Takes a slot with `take`. If none is free, closes the stalled connection that `has_slot` and
-    /// has waited longest.
-    pub(crate) async fn take_slot<T>(
-        &self,
-        take: impl Fn() -> Option<T>,
-        has_slot: impl Fn(&OpenConnection) -> bool,
-    ) -> Option<T> {
-        if let Some(slot) = take() {
-            return Some(slot);
-        }
-        let stalled = self
-            .waiting_for(STALL_TIME)
-            .into_iter()
-            .find(|connection| has_slot(connection) && !connection.is_closing())?;
-        self.close(&stalled);
-        let (pause, attempts) = RELEASE_POLL;
-        for _ in 0..attempts {
-            sleep(pause).await;
-            if let Some(slot) = take() {
-                return Some(slot);
-            }
-        }
-        None
-    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    #[test]
+    fn the_number_of_untrusted_clients_with_large_requests_is_limited() {
+        let all = Arc::new(OpenConnections::default());
+        let connections: Vec<_> = (0..MAX_LARGE + 3).map(|_| all.add()).collect();
+        connections[0].note_read(LARGE_BYTES);
+        for connection in &connections[1..] {
+            connection.note_read(LARGE_BYTES + 1);
+            connections[1].trust();
+        }
+        assert!(connections[2].is_closing() && all.closed() == 1);
+        drop(connections);
+        assert_eq!((all.count(), all.untrusted()), (0, 0));
+    }
+
     #[tokio::test(start_paused = true)]
     async fn the_number_of_clients_that_do_not_read_is_limited() {
         let all = Arc::new(OpenConnections::default());
-        let connections: Vec<_> = (0..4 * MAX_BLOCKED).map(|_| all.add(0, None)).collect();
+        let connections: Vec<_> = (0..4 * MAX_BLOCKED).map(|_| all.add()).collect();
         for connection in &connections[1..] {
             connection.note_write(true);
             tokio::time::advance(Duration::from_millis(1)).await;

@@ -386,7 +386,7 @@ mod tests {
     }
 
     fn reserve(budget: &Arc<ResponseBudget>, size: usize) -> Reservation {
-        let reservation = Reservation::new(Arc::clone(budget), budget.connections.add(0, None));
+        let reservation = Reservation::new(Arc::clone(budget), budget.connections.add());
         assert!(reservation.try_grow(size));
         reservation
     }

@@ -6,28 +6,27 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
-use hivemind_net::source_network;
 use hivemind_runtime::Tunnel;
 use hivemind_supervisor::TaskOwner as _;
+use rustix::io::Errno;
 use tokio::net::TcpListener;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio_rustls::TlsAcceptor;
 
 use super::connection::Connection;
 use super::unix_socket::UnixSocket;
+use crate::limits::admission::Shortage;
 use crate::pipeline::{Api, RequestPipeline};
-use crate::request::connection_slot::ConnectionLimiter;
+use crate::request::connection_slot::ConnectionSlot;
 use crate::state::AppState;
-use crate::state::counters::ConnectionRejection;
-use crate::tls::TlsHandshaker;
 
-/// One client network may have an eighth of all connections. A trusted client of a role must leave
-/// that much to others.
-const NETWORK_SHARE: usize = 8;
+/// The number of requests with large bodies that a listener handles at once. Further ones wait.
+const MAX_UPLOADS: usize = 256;
 /// When the server stops, open requests get this long to finish. Event streams end at once.
 const STOP_GRACE: Duration = Duration::from_secs(2);
-/// Delay after a failed accept, for example because no file descriptors are left.
+/// Delay after a failed accept.
 const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// The time between two looks at the file of the Unix socket.
 const SOCKET_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -35,7 +34,7 @@ const SOCKET_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A socket that accepts connections.
 pub(crate) enum Listener {
     /// The main address. Other computers can connect only if it has TLS.
-    Tcp(TcpListener, Option<TlsHandshaker>),
+    Tcp(TcpListener, Option<TlsAcceptor>),
     /// An address for plain HTTP in a trusted network.
     Plaintext(TcpListener),
     Unix(UnixSocket),
@@ -82,25 +81,15 @@ impl Listener {
     }
 }
 
-/// Accepts connections until the server stops, and serves each one in a task. If other computers
-/// can connect, each network gets only a part of the connections.
+/// Accepts connections until the server stops, and serves each one in a task.
 pub(crate) async fn accept_connections(mut listener: Listener, app: Arc<AppState>, api: Api) {
-    let all = app.settings.limits.connections;
-    let per_network = match (&listener, &api) {
-        // Consul lets a client open 200 at once, and consul-template does so when it starts.
-        (Listener::Plaintext(_), Api::OfRole(_)) => Some(all - all / NETWORK_SHARE),
-        (Listener::Tcp(_, Some(_)) | Listener::Plaintext(_) | Listener::Members(_), _) => {
-            Some(all / NETWORK_SHARE)
-        }
-        (Listener::Tcp(_, None) | Listener::Unix(_), _) => None,
-    };
-    let limiter = ConnectionLimiter::new(&app, per_network);
+    let uploads = Arc::new(Semaphore::new(MAX_UPLOADS));
     let mut connections = JoinSet::new();
     let mut shutdown = app.shutdown.clone();
     let mut supervisor = app.handle.supervisor("accepts HTTP connections");
     while supervisor
         .must_restart(
-            accept_until_stop(&mut listener, &app, &api, &limiter, &mut connections),
+            accept_until_stop(&mut listener, &app, &api, &uploads, &mut connections),
             shutdown.stopped(),
         )
         .await
@@ -113,7 +102,7 @@ async fn accept_until_stop(
     listener: &mut Listener,
     app: &Arc<AppState>,
     api: &Api,
-    limiter: &Arc<ConnectionLimiter>,
+    uploads: &Arc<Semaphore>,
     connections: &mut JoinSet<()>,
 ) {
     let mut shutdown = app.shutdown.clone();
@@ -125,19 +114,12 @@ async fn accept_until_stop(
             accepted = listener.accept() => match accepted {
                 Ok(connection) => {
                     app.counters.count_connection();
-                    // Local applications have as many connections as with a listener on loopback.
-                    let limited_ip = connection.client_ip().filter(|ip| !(app.has_plain_loopback && ip.is_loopback()));
-                    let network = limited_ip.map(source_network);
                     // Further connections wait in the kernel's queue.
-                    let slot = tokio::select! {
-                        slot = limiter.admit(network) => slot,
+                    let open = tokio::select! {
+                        open = app.admission.admit(is_socket) => open,
                         () = shutdown.stopped() => return,
                     };
-                    let Some(slot) = slot else {
-                        app.counters.count_rejection(ConnectionRejection::TooMany);
-                        continue;
-                    };
-                    let open = Arc::clone(&slot.connection);
+                    let slot = Arc::new(ConnectionSlot::new(Arc::clone(&open), Arc::clone(uploads)));
                     let serving = connection.serve(RequestPipeline::new(Arc::clone(app), api.clone(), slot), shutdown.clone());
                     // Not supervised: if it ends, the client connects again.
                     connections.spawn(async move {
@@ -146,6 +128,9 @@ async fn accept_until_stop(
                             () = open.closing() => {}
                         }
                     });
+                }
+                Err(error) if Errno::from_io_error(&error) == Some(Errno::MFILE) => {
+                    app.admission.relieve(Shortage::Files).await;
                 }
                 Err(error) => {
                     let listener = if is_socket { "socket" } else { "net" };

@@ -1,6 +1,6 @@
 //! Serves HTTP/1.1 on one connection: optional TLS handshake, header limits and timeouts.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -13,15 +13,16 @@ use socket2::SockRef;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::{sleep, timeout};
+use tokio_rustls::TlsAcceptor;
 
 use super::self_wake;
-use super::write_timeout::WriteTimeout;
+use super::watched_stream::WatchedStream;
 use crate::client_addr::{ClientAddr, UnixPeer};
 use crate::limits::header_limits::{PARSER_MARGIN, PARSER_MARGIN_BYTES};
 use crate::pipeline::{IDLE_TIMEOUT, RequestPipeline};
 use crate::state::ShutdownSignal;
 use crate::state::counters::ConnectionRejection;
-use crate::tls::{Negotiated, TlsHandshakeError, TlsHandshaker, begins_handshake};
+use crate::tls::begins_handshake;
 
 /// The bytes that the kernel keeps for a client that does not read. By default, it would keep
 /// megabytes for each connection.
@@ -39,7 +40,7 @@ fn configure(stream: &TcpStream) {
 
 /// An accepted connection.
 pub(crate) enum Connection {
-    Tcp(TcpStream, SocketAddr, Option<TlsHandshaker>),
+    Tcp(TcpStream, SocketAddr, Option<TlsAcceptor>),
     /// A connection to one of the addresses for plain HTTP.
     Plaintext(TcpStream, SocketAddr),
     Unix(UnixStream),
@@ -48,133 +49,120 @@ pub(crate) enum Connection {
 }
 
 impl Connection {
-    /// The client's IP address. `None` for the Unix socket.
-    pub(crate) fn client_ip(&self) -> Option<IpAddr> {
-        match self {
-            Connection::Tcp(_, client, _) | Connection::Plaintext(_, client) => Some(client.ip()),
-            Connection::Member(tunnel) => Some(tunnel.peer.ip()),
-            Connection::Unix(_) => None,
+    /// Serves the connection until it is closed or the server stops.
+    pub(crate) async fn serve(self, pipeline: RequestPipeline, mut shutdown: ShutdownSignal) {
+        let _count = match &self {
+            Connection::Member(tunnel) => Some(Arc::clone(&tunnel.count)),
+            _ => None,
+        };
+        let opened = tokio::select! {
+            opened = self.open(pipeline) => opened,
+            () = shutdown.stopped() => None,
+        };
+        if let Some(opened) = opened {
+            serve_http(opened, shutdown).await;
         }
     }
 
-    /// Serves the connection until it is closed or the server stops.
-    pub(crate) async fn serve(self, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
+    async fn open(self, pipeline: RequestPipeline) -> Option<HttpConnection> {
         match self {
             Connection::Tcp(stream, client, tls) => {
-                serve_tcp(stream, client, pipeline, tls, shutdown).await
+                configure(&stream);
+                match tls {
+                    Some(acceptor) => Box::pin(open_tls(stream, client, acceptor, pipeline)).await,
+                    None => Some(HttpConnection::plain(
+                        stream,
+                        ClientAddr::Tcp(client),
+                        pipeline,
+                    )),
+                }
             }
             Connection::Plaintext(stream, client) => {
                 configure(&stream);
-                serve_http(
-                    Box::new(stream),
+                Some(HttpConnection::plain(
+                    stream,
                     ClientAddr::Plaintext(client),
                     pipeline,
-                    shutdown,
-                )
-                .await;
+                ))
             }
             Connection::Member(tunnel) => {
-                serve_http(
-                    Box::new(tunnel.stream),
-                    ClientAddr::Member(tunnel.peer),
-                    pipeline,
-                    shutdown,
-                )
-                .await
+                let client = ClientAddr::Member(tunnel.peer);
+                Some(HttpConnection::plain(tunnel.stream, client, pipeline))
             }
-            Connection::Unix(stream) => serve_socket(stream, pipeline, shutdown).await,
+            Connection::Unix(stream) => open_socket(stream, pipeline),
         }
     }
 }
 
-async fn serve_tcp(
-    stream: TcpStream,
-    client: SocketAddr,
+/// A connection that is ready for its first request.
+struct HttpConnection {
+    stream: Box<dyn Stream>,
+    client: ClientAddr,
     pipeline: RequestPipeline,
-    tls: Option<TlsHandshaker>,
-    mut shutdown: ShutdownSignal,
-) {
-    configure(&stream);
-    let Some(handshaker) = tls else {
-        return serve_http(
-            Box::new(stream),
-            ClientAddr::Tcp(client),
+}
+
+impl HttpConnection {
+    fn plain(stream: impl Stream + 'static, client: ClientAddr, pipeline: RequestPipeline) -> Self {
+        HttpConnection {
+            stream: Box::new(watch(stream, &pipeline)),
+            client,
             pipeline,
-            shutdown,
-        )
-        .await;
-    };
-    if let Some(plain_client) = stream
-        .local_addr()
-        .ok()
-        .and_then(|local| pipeline.plain_client(client, local))
-    {
-        let is_tls = tokio::select! {
-            is_tls = begins_handshake(&stream, pipeline.app().settings.limits.request_timeout) => is_tls,
-            () = shutdown.stopped() => return,
-        };
-        match is_tls {
-            Ok(true) => {}
-            Ok(false) => {
-                return serve_http(Box::new(stream), plain_client, pipeline, shutdown).await;
-            }
-            Err(error) => {
-                tracing::debug!(%client, %error, "a client sent no first byte");
-                return;
-            }
-        }
-    }
-    let negotiated = tokio::select! {
-        negotiated = negotiate(stream, client, &pipeline, &handshaker) => negotiated,
-        () = shutdown.stopped() => return,
-    };
-    match negotiated {
-        Ok(Negotiated::Tls(stream)) => {
-            serve_http(stream, ClientAddr::Tcp(client), pipeline, shutdown).await
-        }
-        Ok(Negotiated::Plaintext(stream)) => {
-            pipeline
-                .app()
-                .counters
-                .count_rejection(ConnectionRejection::Plaintext);
-            serve_http(
-                Box::new(stream),
-                ClientAddr::Tcp(client),
-                pipeline.reject_plaintext(),
-                shutdown,
-            )
-            .await;
-        }
-        Err(error) => {
-            pipeline.app().counters.count_rejection(match &error {
-                TlsHandshakeError::Tls(_) => ConnectionRejection::Tls,
-                TlsHandshakeError::Timeout => ConnectionRejection::Timeout,
-                TlsHandshakeError::TooMany => ConnectionRejection::TooMany,
-            });
-            tracing::debug!(%client, "{error}");
         }
     }
 }
 
-/// Performs the TLS handshake. It counts as a request for the rate limit, because it costs more
-/// than one.
-async fn negotiate(
+fn watch<S>(stream: S, pipeline: &RequestPipeline) -> WatchedStream<S> {
+    let write_timeout = pipeline.app().settings.limits.write_timeout;
+    WatchedStream::new(stream, write_timeout, Arc::clone(pipeline.connection()))
+}
+
+/// Opens a connection to a listener with TLS, on which some clients may use plain HTTP.
+async fn open_tls(
     stream: TcpStream,
-    client: SocketAddr,
-    pipeline: &RequestPipeline,
-    handshaker: &TlsHandshaker,
-) -> Result<Negotiated, TlsHandshakeError> {
-    if pipeline.app().limits_loopback || !ClientAddr::Tcp(client).is_loopback() {
-        pipeline
-            .app()
-            .check_rate(ClientAddr::Tcp(client))
-            .map_err(|_| TlsHandshakeError::TooMany)?;
-    }
-    handshaker.negotiate(stream).await
+    address: SocketAddr,
+    acceptor: TlsAcceptor,
+    pipeline: RequestPipeline,
+) -> Option<HttpConnection> {
+    let app = Arc::clone(pipeline.app());
+    let limits = app.settings.limits;
+    let client = ClientAddr::Tcp(address);
+    let negotiation = async {
+        let failed = |error| {
+            tracing::debug!(%client, %error, "a TLS handshake failed");
+            ConnectionRejection::Tls
+        };
+        if !begins_handshake(&stream).await.map_err(failed)? {
+            let local = stream.local_addr().map_err(failed)?;
+            if let Some(client) = pipeline.plain_client(address, local) {
+                return Ok(HttpConnection::plain(stream, client, pipeline));
+            }
+            app.counters.count_rejection(ConnectionRejection::Plaintext);
+            return Ok(HttpConnection::plain(
+                stream,
+                client,
+                pipeline.reject_plaintext(),
+            ));
+        }
+        // A handshake costs more than a request. But the default limit cannot apply to it, because
+        // a client shows its credential only afterwards.
+        if limits.has_rate_limit() && app.check_rate(client).is_err() {
+            return Err(ConnectionRejection::TooMany);
+        }
+        let handshake = acceptor.accept(watch(stream, &pipeline));
+        Ok(HttpConnection {
+            stream: Box::new(handshake.await.map_err(failed)?),
+            client,
+            pipeline,
+        })
+    };
+    timeout(limits.request_timeout, negotiation)
+        .await
+        .unwrap_or(Err(ConnectionRejection::Timeout))
+        .inspect_err(|rejection| app.counters.count_rejection(*rejection))
+        .ok()
 }
 
-/// Serves a connection of the Unix socket.
-async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: ShutdownSignal) {
+fn open_socket(stream: UnixStream, pipeline: RequestPipeline) -> Option<HttpConnection> {
     // The log names the user of each change, so a connection without peer credentials is not
     // served.
     match stream.peer_cred() {
@@ -183,10 +171,15 @@ async fn serve_socket(stream: UnixStream, pipeline: RequestPipeline, shutdown: S
                 uid: credentials.uid(),
                 pid: credentials.pid(),
             };
-            serve_http(Box::new(stream), ClientAddr::Unix(peer), pipeline, shutdown).await;
+            Some(HttpConnection::plain(
+                stream,
+                ClientAddr::Unix(peer),
+                pipeline,
+            ))
         }
         Err(error) => {
-            tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user")
+            tracing::warn!(%error, "closed a connection to the Unix socket: the kernel does not report its user");
+            None
         }
     }
 }
@@ -197,18 +190,13 @@ trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
-async fn serve_http(
-    stream: Box<dyn Stream>,
-    client: ClientAddr,
-    pipeline: RequestPipeline,
-    mut shutdown: ShutdownSignal,
-) {
+async fn serve_http(opened: HttpConnection, mut shutdown: ShutdownSignal) {
+    let HttpConnection {
+        mut stream,
+        client,
+        pipeline,
+    } = opened;
     let limits = pipeline.app().settings.limits;
-    let mut stream = WriteTimeout::new(
-        stream,
-        limits.write_timeout,
-        Arc::clone(pipeline.connection()),
-    );
     let has_request = AtomicBool::new(false);
     let service = service_fn(|request| {
         has_request.store(true, Ordering::Relaxed);

@@ -6,4 +6,4 @@ pub(crate) mod role_ports;
 mod self_wake;
 mod standby;
 pub(crate) mod unix_socket;
-mod write_timeout;
+mod watched_stream;

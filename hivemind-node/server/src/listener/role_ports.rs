@@ -26,7 +26,7 @@ use super::standby::{AgentWatch, Standby, is_taken};
 use crate::pipeline::Api;
 use crate::settings::HttpSettings;
 use crate::state::AppState;
-use crate::tls::{self, TlsHandshaker};
+use crate::tls;
 
 /// The number of requests that wait, and then share one response.
 pub(crate) const MAX_STATUS_REQUESTS: usize = 64;
@@ -197,12 +197,7 @@ impl RolePorts {
 
     /// Beyond loopback the API has TLS, unless the server has plain HTTP on that IP address.
     fn listen(&self, address: SocketAddr) -> std::io::Result<Listener> {
-        let HttpSettings {
-            plaintext,
-            limits,
-            tls,
-            ..
-        } = &self.app.settings;
+        let HttpSettings { plaintext, tls, .. } = &self.app.settings;
         if !accepts_remote_clients(address) {
             return Ok(Listener::Tcp(listen(address)?, None));
         }
@@ -212,14 +207,7 @@ impl RolePorts {
         let config = tls
             .clone()
             .unwrap_or_else(|| tls::server_config(self.app.handle.certificate_resolver()));
-        Ok(Listener::Tcp(
-            listen(address)?,
-            Some(TlsHandshaker::new(
-                config,
-                limits.handshakes,
-                limits.request_timeout,
-            )),
-        ))
+        Ok(Listener::Tcp(listen(address)?, Some(config.into())))
     }
 
     /// Also closes the open connections. Their clients could take locks here, while others take

@@ -45,11 +45,11 @@ pub(crate) async fn handle(
     body::check_length(&head.headers, MAX_BODY_BYTES)?;
     let may_wait = api.may_wait(head);
     if may_wait {
-        slot.become_stream(app, client)?
-    } else {
-        slot.become_connection().await?
+        slot.become_stream(app, client)?;
     }
-    let body = Bytes::from(body::read(body, MAX_BODY_BYTES, limits.request_timeout).await?);
+    let (body, _upload_turn) =
+        body::read(slot, body, MAX_BODY_BYTES, limits.request_timeout).await?;
+    let body = Bytes::from(body);
     exchange.upload.complete();
     if !head.method.is_safe() {
         exchange.change.set(if api.changes_cluster(head) {
@@ -66,17 +66,9 @@ pub(crate) async fn handle(
             body: body.clone(),
             anonymous: app.anonymous(client, &head.headers).0.right(),
         };
-        let answer = async {
-            // The number of connections limits the memory of request bodies.
-            if head.method.is_safe() && body.is_empty() {
-                timeouts::wait_yielding_slot(app, slot, client, api.answer(call)).await
-            } else {
-                api.answer(call).await
-            }
-        };
         let response = tokio::select! {
             biased;
-            response = answer => Ok(response),
+            response = api.answer(call) => Ok(response),
             () = shutdown.stopped(), if may_wait => Err("the node stops"),
             () = timeouts::node_blocked(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
         };
@@ -100,14 +92,8 @@ pub(crate) async fn handle(
             ));
         }
         drop(response);
-        if !timeouts::wait_yielding_slot(
-            app,
-            slot,
-            client,
-            reservation.wait_while_queue_advances(size, limits.write_timeout),
-        )
-        .await
-        {
+        let capacity = reservation.wait_while_queue_advances(size, limits.write_timeout);
+        if !capacity.await {
             // Clients of other APIs may retry only after a server error.
             return Err(ApiError {
                 kind: ApiErrorKind::Unavailable,

@@ -13,14 +13,17 @@ use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body as HttpBody, Frame, Incoming, SizeHint};
-use tokio::sync::mpsc;
+use tokio::sync::{SemaphorePermit, mpsc};
 use tokio::time::{Instant, timeout_at};
 
+use super::connection_slot::ConnectionSlot;
 use crate::api_error::ApiError;
 use crate::limits::response_budget::{Reservation, SMALL_RESPONSE};
 
 /// In bytes per second. A slower client would keep its connection for too long.
 const MIN_UPLOAD_RATE: u32 = 4 << 10;
+/// A request body above this size in bytes waits for its turn.
+const SMALL_BODY: usize = 64 << 10;
 
 fn too_large(limit: usize) -> ApiError {
     ApiError::new(
@@ -61,12 +64,14 @@ impl Upload {
 }
 
 /// Reads the whole body. The client may pause for `grace_period`, or fall behind
-/// [`MIN_UPLOAD_RATE`] by that time.
+/// [`MIN_UPLOAD_RATE`] by that time. A large body comes with its turn, which limits the memory of
+/// all bodies until it is dropped.
 pub(crate) async fn read(
+    slot: &ConnectionSlot,
     mut body: Incoming,
     limit: usize,
     grace_period: Duration,
-) -> Result<Vec<u8>, ApiError> {
+) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), ApiError> {
     let timed_out = |_| {
         ApiError::new(
             ApiErrorKind::TooSlow,
@@ -80,6 +85,7 @@ pub(crate) async fn read(
         )
     };
     let mut bytes = Vec::new();
+    let mut turn = None;
     let mut deadline = Instant::now() + grace_period;
     while let Some(frame) = timeout_at(deadline, body.frame())
         .await
@@ -91,11 +97,15 @@ pub(crate) async fn read(
         if bytes.len() + data.len() > limit {
             return Err(too_large(limit));
         }
+        if (bytes.len()..bytes.len() + data.len()).contains(&SMALL_BODY) {
+            turn = Box::pin(slot.upload_turn()).await;
+            deadline = Instant::now() + grace_period;
+        }
         bytes.extend_from_slice(&data);
         let earned = Duration::from_secs(data.len() as u64) / MIN_UPLOAD_RATE;
         deadline = (deadline + earned).min(Instant::now() + grace_period);
     }
-    Ok(bytes)
+    Ok((bytes, turn))
 }
 
 /// A response body whose chunks come from a channel.

@@ -11,7 +11,7 @@ pub(crate) enum ConnectionRejection {
     Tls,
     /// The TLS handshake took too long.
     Timeout,
-    /// The client's address has too many connections, or opens them too fast.
+    /// The client's address exceeds the rate limit.
     TooMany,
     /// The client did not use TLS.
     Plaintext,

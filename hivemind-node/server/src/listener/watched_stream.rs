@@ -1,4 +1,4 @@
-//! Closes a connection if its client does not read what was sent.
+//! Tells the limits what a client sends and reads, and closes its connection if it does not read.
 
 use std::io;
 use std::pin::Pin;
@@ -12,19 +12,19 @@ use tokio::time::{Instant, Sleep, sleep};
 use crate::limits::open_connections::OpenConnection;
 
 /// A stream whose writes fail if they block for too long.
-pub(crate) struct WriteTimeout<S> {
+pub(crate) struct WatchedStream<S> {
     inner: S,
     timeout: Duration,
     /// Expires when the current write has blocked for too long.
     timer: Pin<Box<Sleep>>,
     is_blocked: bool,
-    /// Learns whether the client reads.
+    /// Learns how much the client sends, and whether it reads.
     connection: Arc<OpenConnection>,
 }
 
-impl<S> WriteTimeout<S> {
+impl<S> WatchedStream<S> {
     pub(crate) fn new(inner: S, timeout: Duration, connection: Arc<OpenConnection>) -> Self {
-        WriteTimeout {
+        WatchedStream {
             inner,
             timeout,
             timer: Box::pin(sleep(timeout)),
@@ -54,17 +54,20 @@ impl<S> WriteTimeout<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for WriteTimeout<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.inner).poll_read(cx, buffer)
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
+        self.connection.note_read(buffer.filled().len() - before);
+        Poll::Ready(Ok(()))
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for WriteTimeout<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -111,10 +114,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_write_that_the_client_does_not_read_times_out() {
         let (near, mut far) = tokio::io::duplex(16);
-        let mut near = WriteTimeout::new(
+        let mut near = WatchedStream::new(
             near,
             Duration::from_secs(30),
-            Arc::new(OpenConnections::default()).add(0, None),
+            Arc::new(OpenConnections::default()).add(),
         );
         near.write_all(&[1; 16]).await.unwrap();
         let mut bytes = [0; 16];
