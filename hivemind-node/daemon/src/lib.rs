@@ -406,8 +406,7 @@ fn bind_http(
         .with_data_dir(&settings.data_dir);
     let listener = listener
         .with_certificate_files(prepared.certificate.clone())
-        .with_plain_loopback()
-        .with_limit_on_loopback(prepared.has_max_rate);
+        .with_plain_loopback();
     let listener = prepared
         .metrics_listen
         .iter()

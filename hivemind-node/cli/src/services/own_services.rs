@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 
 use super::checked_resume::wait_until_healthy;
 use super::configs::{ServicesArgs, list_services};
+use crate::cluster::drain_checks::refuse_outage;
 use crate::cluster::drain_wait::wait_for_clients;
-use crate::cluster::drain_warnings::warn_of_own_drain;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -73,6 +73,9 @@ Example:
         /// Reason, for other operators. `hivemind services` shows it
         #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
+        /// Also drain the last healthy instance of a service or tag
+        #[arg(long)]
+        allow_outage: bool,
     },
     /// Send clients to a drained service again, as soon as it has passed a new health check
     #[command(
@@ -170,8 +173,7 @@ pub struct ServiceArgs {
     /// Share of requests relative to the other instances, 1 to 256. Default: 1
     #[arg(long, value_name = "N")]
     pub weight: Option<u16>,
-    /// What clients get if the checks of all instances fail: all or empty. Default: all, but empty
-    /// with --id
+    /// What clients get if the checks of all instances fail: all or empty. Default: all
     #[arg(long, value_name = "all|empty")]
     pub when_all_fail: Option<String>,
     /// Health check: a path at the published address, or a URL with http://, https://, grpc://,
@@ -240,7 +242,13 @@ pub(crate) async fn run(
             service,
             wait,
             reason,
-        } => drain(client, service, reason.as_ref(), *wait, printer).await,
+            allow_outage,
+        } => {
+            if !allow_outage {
+                refuse_outage(client, None, |listed| service.selects(listed), printer).await?;
+            }
+            drain(client, service, reason.as_ref(), *wait, printer).await
+        }
         ServiceSubcommand::Resume {
             service,
             wait: false,
@@ -366,7 +374,6 @@ async fn drain(
     };
     let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
     print_warning(&result, printer);
-    warn_of_own_drain(client, |listed| service.selects(listed), printer).await;
     // An id does not show its service.
     let label = service
         .service

@@ -135,17 +135,16 @@ async fn handle(
     let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
     let credential = authorize(exchange, operation, &parts.headers, options.dry_run)?;
     exchange.change.set_for(operation, options.dry_run);
-    // The rare steps are boxed, because their state would make every request larger.
-    if options.wait.is_zero() && slot.is_stream() {
-        Box::pin(slot.become_connection()).await?;
-    }
     let path_parameters = path_parameters.ok_or_else(|| {
         ApiError::new(
             ApiErrorKind::NotFound,
             "the name in the path is not valid UTF-8",
         )
     })?;
-    let body = body::read(body, max_body, app.settings.limits.request_timeout).await?;
+    let (body, mut upload_turn) =
+        body::read(slot, body, max_body, app.settings.limits.request_timeout).await?;
+    // A long poll would keep other uploads waiting.
+    upload_turn.take_if(|_| !options.wait.is_zero());
     let deadline = Instant::now() + app.settings.limits.request_timeout;
     exchange.upload.complete();
     let ignores_body = operation.body.is_none() && stray_body::check(operation, &parts.uri, &body)?;
@@ -176,15 +175,13 @@ async fn handle(
         needed_bytes: OnceLock::new(),
         translation,
     };
+    // The rare steps are boxed, because their state would make every request larger.
     if request.options.linearizable {
         Box::pin(request.wait_for_quorum()).await?;
     }
     // The metrics for voters need no permission, and say themselves what they lack.
     if matches!(operation.responder, Some(Responder::KnowsConfigs)) && operation.right.is_some() {
         Box::pin(request.wait_for_services()).await?;
-    }
-    if !slot.is_stream() && (request.wants_stream() || !request.options.wait.is_zero()) {
-        Box::pin(app.streams.free_slot(client, &app.connections)).await;
     }
     let mut response = match forwardable {
         None => call_within_budget(&route, &mut request).await?,
@@ -299,15 +296,10 @@ async fn call_within_budget(
             None => size,
         };
         drop(response);
-        if !Box::pin(
-            request.wait_yielding_slot(
-                request
-                    .reservation
-                    .wait_while_queue_advances(needed, limits.write_timeout),
-            ),
-        )
-        .await
-        {
+        let capacity = request
+            .reservation
+            .wait_while_queue_advances(needed, limits.write_timeout);
+        if !Box::pin(capacity).await {
             return Err(budget_exhausted());
         }
         // The first call has waited for a change already.

@@ -21,7 +21,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, timeout_at};
 
 use super::connection_slot::ConnectionSlot;
-use super::{entity_tags, response, timeouts};
+use super::{entity_tags, response};
 use crate::api_error::ApiError;
 use crate::auth::authorization::AuthorizedCredential;
 use crate::client_addr::ClientAddr;
@@ -140,14 +140,6 @@ impl RequestContext {
         }
         self.needed_bytes.get_or_init(|| bytes);
         Err(budget_exhausted())
-    }
-
-    /// See [`timeouts::wait_yielding_slot`].
-    pub(crate) fn wait_yielding_slot<T>(
-        &self,
-        read: impl Future<Output = T>,
-    ) -> impl Future<Output = T> {
-        timeouts::wait_yielding_slot(&self.app, &self.slot, self.client, read)
     }
 
     /// Waits until the view includes everything that was committed before this call.

@@ -581,7 +581,7 @@ fn http(text: &mut MetricsText, app: &AppState) {
     text.gauge(
         "hivemind_http_open_streams",
         "Event streams that are open now.",
-        app.streams.open(),
+        app.admission.streams(),
     );
     text.gauge(
         "hivemind_http_response_bytes",
