@@ -359,3 +359,25 @@ async fn invalid_grants_are_refused() {
     .await;
     assert_eq!(unknown.problem(), ApiErrorKind::NotFound);
 }
+
+#[tokio::test]
+async fn a_demoted_credential_loses_the_grant_that_came_with_its_permission() {
+    let (cluster, anna) = cluster_with(r#"{"label":"anna","right":"admin"}"#).await;
+    for (body, grants, may_write) in [
+        ("{}", &["admin */*"][..], true),
+        (r#"{"right":"write"}"#, &["write */*"], true),
+        (r#"{"right":"read"}"#, &["read */*"], false),
+        (r#"{"no_right":true}"#, &[], false),
+        (
+            r#"{"right":"read","grants":["write */*"]}"#,
+            &["write */*"],
+            true,
+        ),
+    ] {
+        let changed: hivemind_api::model::ChangedCredential =
+            change(&cluster, &anna, body).await.json();
+        assert_eq!(changed.credential.grants, grants, "{body}");
+        let written = with(&cluster, &anna, "PUT", "/api/v1/kv/a", "1").await;
+        assert_eq!(written.status != 403, may_write, "{body}");
+    }
+}

@@ -167,7 +167,7 @@ async fn a_credential_for_monitoring_reaches_no_other_route_and_each_refusal_is_
     for routes in [voter.own_routes(), voter.consul_routes()] {
         // Each daemon has a fresh rate limit for its log.
         let daemon = voter.start();
-        run(&voter.host, "grants off");
+        run(&voter.host, "grants off --yes");
         let secret = run(&voter.host, "credential create prometheus --monitoring");
         assert_eq!(
             voter
@@ -577,5 +577,39 @@ fn an_adopted_secret_works_and_is_stored_only_as_a_hash() {
                 );
             }
         }
+    }
+}
+
+#[test]
+fn a_demotion_takes_back_the_grant_that_came_with_the_permission() {
+    let (host, _daemon) = Host::first_voter();
+    let cases = [
+        ("--right admin", "--right read", "read */*"),
+        (
+            "--right write",
+            "--right read --grant write_global/a",
+            "read */*, write global/a",
+        ),
+        ("--right admin", "--right read --revoke admin_*/*", ""),
+        (
+            "--right write --grant write_global/a",
+            "--right read",
+            "write global/a",
+        ),
+        ("--right read --grant admin_*/*", "--right read", "read */*"),
+        ("--right read", "--right admin", "read */*"),
+        ("--grant write_*/*", "--right read", "write */*"),
+    ];
+    for (number, (created, change, grants)) in cases.into_iter().enumerate() {
+        let label = format!("c{number}");
+        for (verb, options) in [("create", created), ("set", change)] {
+            // An underscore stands for the space in a grant.
+            let options = Vec::from_iter(options.split(' ').map(|word| word.replace('_', " ")));
+            let mut command = vec!["credential", verb, &label];
+            command.extend(options.iter().map(String::as_str));
+            host.hivemind(&command).success();
+        }
+        let found = show(&host, &label).credential.grants;
+        assert_eq!(found.join(", "), grants, "{created}, then {change}");
     }
 }

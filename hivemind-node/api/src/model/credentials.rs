@@ -195,7 +195,8 @@ impl std::fmt::Debug for AdoptedSecret {
     }
 }
 
-/// What a credential allows from now on. Omitted fields do not change.
+/// What a credential allows from now on. Omitted fields do not change, except that a demotion also
+/// lowers a grant on `*/*`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]

@@ -156,8 +156,42 @@ pub struct Credential {
     pub grants: Vec<String>,
 }
 
+impl Credential {
+    /// Its grants after its permission is set to `right`. A permission comes with the same one on
+    /// `*/*`, and a demotion takes that back. A promotion changes no grant.
+    #[must_use]
+    pub fn grants_with_right(&self, right: Option<Right>) -> Vec<String> {
+        if self.right.is_none() || right > self.right {
+            return self.grants.clone();
+        }
+        let mut grants = Vec::new();
+        for grant in &self.grants {
+            let mut all = [Right::Read, Right::Write, Right::Admin].into_iter();
+            let on_everything = all.find(|one| one.on_everything() == *grant);
+            if on_everything > right {
+                grants.extend(right.map(|right| right.on_everything().to_owned()));
+            } else {
+                grants.push(grant.clone());
+            }
+        }
+        grants
+    }
+}
+
+impl Right {
+    fn on_everything(self) -> &'static str {
+        match self {
+            Right::Read => "read */*",
+            Right::Write => "write */*",
+            Right::Admin => "admin */*",
+        }
+    }
+}
+
 /// What a credential allows. Each right includes the previous ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
+)]
 #[serde(rename_all = "snake_case")]
 pub enum Right {
     /// Read the state of the cluster.

@@ -43,7 +43,7 @@ pub enum CredentialSubcommand {
     Set {
         /// Label or id of the credential, or at least 4 characters of the id
         id: String,
-        /// Access to everything except records: read, write or admin
+        /// Access to the cluster: read, write or admin. A demotion also lowers a grant on */*
         #[arg(long, value_parser = parse_right)]
         right: Option<Right>,
         #[command(flatten)]
@@ -356,18 +356,6 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
     Ok(owner.map(|found| found.credential.label))
 }
 
-/// `--right` alone has given the credential that permission on all records. A lower permission must
-/// take that back.
-fn lowered_grants(found: &Credential, wanted: Right) -> Option<Vec<String>> {
-    let on_everything = |right| vec![format!("{} */*", right_name(right))];
-    let present = found.right?;
-    let is_lower = matches!(
-        (present, wanted),
-        (Right::Admin, Right::Write | Right::Read) | (Right::Write, Right::Read)
-    );
-    (is_lower && found.grants == on_everything(present)).then(|| on_everything(wanted))
-}
-
 fn plan_changes(
     plan: &mut Plan,
     found: &CredentialDetail,
@@ -398,10 +386,11 @@ fn plan_changes(
     plan.compare("right", *right, body.right, |right| {
         right_name(*right).to_owned()
     });
-    let wanted_grants = body
-        .grants
-        .clone()
-        .or_else(|| lowered_grants(&found.credential, body.right?));
+    let is_new_right = body.right.is_some() && body.right != *right;
+    let lowered = is_new_right
+        .then(|| found.credential.grants_with_right(body.right))
+        .filter(|lowered| lowered != grants);
+    let wanted_grants = body.grants.clone().or(lowered);
     plan.compare_lists("grants", grants, wanted_grants.as_deref());
     let changes_kind = if found.monitoring {
         plan.has_changes()
@@ -542,9 +531,8 @@ async fn set(
             "nothing to change: pass --grant, --revoke, --right or --ttl".to_owned(),
         ));
     }
-    let Credential {
-        id, label, grants, ..
-    } = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
+    let known = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
+    let Credential { id, label, .. } = &known;
     let changed: WithDetail<ChangedCredential> = if let Some(ttl) = ttl {
         let mut body = LifetimeBody::default();
         body.ttl_s = ttl.0;
@@ -552,9 +540,19 @@ async fn set(
             .post(&format!("/api/v1/credentials/{id}/lifetime"), &body)
             .await?
     } else {
+        // A voter with an older version would keep the grants of the former permission.
+        let mut grants = changes.remove_from(&known.grants, label)?;
+        if right.is_some() {
+            let remaining = Credential {
+                grants,
+                ..known.clone()
+            };
+            grants = remaining.grants_with_right(right);
+        }
+        grants.extend(changes.added.iter().map(ToString::to_string));
         let body = CredentialRights {
             right,
-            grants: changes.apply(&grants, &label)?,
+            grants: (!changes.is_empty() || grants != known.grants).then_some(grants),
         };
         client
             .post(&format!("/api/v1/credentials/{id}/permissions"), &body)
@@ -624,6 +622,12 @@ impl GrantChanges {
         known: &[String],
         holder: &str,
     ) -> Result<Option<Vec<String>>, CliError> {
+        let mut grants = self.remove_from(known, holder)?;
+        grants.extend(self.added.iter().map(ToString::to_string));
+        Ok((!self.is_empty()).then_some(grants))
+    }
+
+    fn remove_from(&self, known: &[String], holder: &str) -> Result<Vec<String>, CliError> {
         let mut grants = known.to_vec();
         for removed in self.removed.iter().map(ToString::to_string) {
             let position = grants.iter().position(|grant| *grant == removed);
@@ -635,8 +639,7 @@ impl GrantChanges {
             };
             grants.remove(position.ok_or_else(missing)?);
         }
-        grants.extend(self.added.iter().map(ToString::to_string));
-        Ok((!self.is_empty()).then_some(grants))
+        Ok(grants)
     }
 }
 

@@ -332,15 +332,14 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
     } = request.body()?;
     let view = view_for_change(request).await?;
     let known = find(request, &view)?.credential;
-    let right = match right {
-        Some(right) => Some(parse_right(right)),
-        None if no_right => None,
-        None => known.right,
+    let before = credential_json(id, known);
+    let (right, kept_grants) = if right.is_some() || no_right {
+        (right, before.grants_with_right(right))
+    } else {
+        (before.right, before.grants)
     };
-    let grants = grants
-        .map(|grants| parse_grants(&grants))
-        .transpose()?
-        .unwrap_or_else(|| known.grants.clone());
+    let right = right.map(parse_right);
+    let grants = parse_grants(&grants.unwrap_or(kept_grants))?;
     let changed = access::Credential {
         right,
         grants: grants.clone(),
