@@ -44,7 +44,9 @@ fn a_host_joins_as_its_settings_file_says_and_keeps_the_file() {
     );
 
     // What the messages advise after a membership has ended.
-    voter.hivemind(&["evict", "web1", "--keep-token"]).success();
+    voter
+        .hivemind(&["evict", "web1", "--keep-token", "--yes"])
+        .success();
     daemon.wait();
     assert_eq!(
         web.hivemind(&["join", &token]).status,
@@ -118,4 +120,19 @@ fn a_cluster_is_created_from_an_existing_settings_file() {
     host.hivemind(&["init", "--name", "eu1"]).success();
     assert_eq!(host.read_settings(), text);
     let _daemon = host.start_daemon();
+}
+
+#[test]
+fn init_creates_no_second_cluster_beside_a_running_seed() {
+    let (voter, _daemon) = Host::first_voter();
+    let seed = member(&voter, "eu1").addresses[0].to_string();
+    let host = Host::new();
+    host.write_settings(&settings(&host, "eu2", &format!("seeds = [\"{seed}\"]")));
+    let refused = host.hivemind(&["init"]);
+    assert!(
+        refused.status == 1 && refused.stdout.is_empty() && refused.stderr.contains(&seed),
+        "{refused:?}"
+    );
+    assert_eq!(std::fs::read_dir(host.data_dir()).unwrap().count(), 0);
+    host.hivemind(&["join", &voter.create_token(&[])]).success();
 }

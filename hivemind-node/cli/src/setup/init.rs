@@ -13,7 +13,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
 use hivemind_pki::CertificateAuthority;
-use hivemind_runtime::{NewCredential, NodeHandle, RecoveryKey};
+use hivemind_runtime::{NewCredential, NodeHandle, NodeStartError, RecoveryKey};
 use hivemind_storage::DataFolderSetup;
 use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
@@ -132,7 +132,18 @@ async fn create_cluster(
         .site(site)
         .new_cluster(ca)
         .settings(settings);
-    let node = builder.start().await.map_err(CliError::refused)?;
+    let node = match builder.start().await {
+        Err(NodeStartError::ClusterExists { address }) => {
+            // The data directory is still empty, and a daemon with a token file can use it.
+            setup.finish().map_err(CliError::refused)?;
+            return Err(CliError::Refused(format!(
+                "the seed {address} is a member of a cluster, so this host creates no second one. \
+                 To add it to that cluster, run `hivemind join TOKEN`. For a separate cluster, \
+                 remove `seeds` from the settings"
+            )));
+        }
+        result => result.map_err(CliError::refused)?,
+    };
     let prepare = async {
         let credential = create_first_credential(node.handle()).await?;
         hold_features(node.handle(), &held)

@@ -97,8 +97,9 @@ impl NodeBuilder {
         );
 
         if self.is_founder {
-            self.prepare_new_cluster(&location).await?;
+            self.prepare_new_cluster()?;
         }
+        self.refuse_second_cluster(&location).await?;
         let has_own_site = self.site.is_some() || self.settings.location().is_some();
         self.choose_site(&location)?;
         let offered = OfferedServices::new(mem::take(&mut self.offers), &self.publishes)?;
@@ -166,18 +167,27 @@ impl NodeBuilder {
         Ok(node)
     }
 
-    async fn prepare_new_cluster(
-        &mut self,
-        location: &StorageLocation,
-    ) -> Result<(), NodeStartError> {
+    fn prepare_new_cluster(&mut self) -> Result<(), NodeStartError> {
         let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
-        let is_new = !matches!(location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
-        if is_new && !self.seeds.is_empty() {
-            second_cluster::check_seeds(&authority, &self.seeds).await?;
-        }
         self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
         self.settings.control.admission = AdmissionPolicy::Enrolled;
         Ok(())
+    }
+
+    /// Fails if this start would create a cluster although a seed is a member of one.
+    async fn refuse_second_cluster(
+        &mut self,
+        location: &StorageLocation,
+    ) -> Result<(), NodeStartError> {
+        let is_new = !matches!(location, StorageLocation::Folder(folder) if crate::enroll::has_certificate(folder));
+        match &self.identity {
+            IdentitySource::DataFolder(FirstCertificate::NewCluster(authority))
+                if is_new && !self.seeds.is_empty() =>
+            {
+                second_cluster::check_seeds(authority, &self.seeds).await
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Takes the site from the builder, the settings or the join token, in this order.
