@@ -77,7 +77,7 @@ def costs(proxies: list[Proxy], change: Callable[[int], object]) -> Iterator[flo
 
 def compare(released: Path, is_packaged: bool) -> Figures:
     def change_instance(number: int) -> None:
-        hosts[-1].hivemind("service", "resume" if number % 2 else "drain", "web")
+        hosts[-1].hivemind("service", *(["resume"] if number % 2 else ["drain", "--allow-outage"]), "web")
 
     def change_route(number: int) -> None:
         for host in hosts[:2]:

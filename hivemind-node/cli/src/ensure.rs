@@ -29,8 +29,8 @@ pub struct EnsureArgs {
     /// With --ensure: only print what would change
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     pub(crate) dry_run: bool,
-    /// With --ensure: also make a change that deletes or skips records, or deletes replicas of a
-    /// region
+    /// With --ensure: also make a change that deletes or skips records, deletes replicas of a
+    /// region, or turns grants off
     #[arg(long, requires = "ensure", help_heading = "Scripts")]
     force: bool,
 }

@@ -63,7 +63,7 @@ fn an_admitted_host_that_never_started_is_listed_until_it_is_evicted() {
         "a request for a member id must not evict a host without one: {response}"
     );
     assert_eq!(admitted().len(), 1);
-    voter.hivemind(&["evict", "burn"]).success();
+    voter.hivemind(&["evict", "burn", "--yes"]).success();
     assert!(admitted().is_empty());
     let events = voter.hivemind(&["events"]).success();
     assert!(
@@ -73,7 +73,7 @@ fn an_admitted_host_that_never_started_is_listed_until_it_is_evicted() {
         "{events}"
     );
     assert_eq!(
-        voter.hivemind(&["evict", "burn"]).status,
+        voter.hivemind(&["evict", "burn", "--yes"]).status,
         1,
         "already evicted"
     );
@@ -107,7 +107,7 @@ fn an_evicted_host_cannot_come_back_with_its_join_token_unless_the_operator_keep
         web.join(&[&token], name).success();
         other.join(&[&token], other_name).success();
         let _web_daemon = web.start_daemon();
-        let evicted = voter.hivemind(&[&["evict", name], keep].concat());
+        let evicted = voter.hivemind(&[&["evict", name, "--yes"], keep].concat());
         assert!(
             evicted.status == 0 && evicted.stderr.contains(other_name),
             "it names the other hosts: {evicted:?}"

@@ -111,11 +111,13 @@ fn a_ship_that_misses_two_rotations_is_named_and_returns_with_its_queue() {
     };
     rotated();
     tool(&voter, "ca retire --now").success();
-    let second = tool(&voter, "ca rotate");
-    assert!(
-        second.status == 0 && second.stderr.contains("bridge"),
-        "{second:?}"
-    );
+    for (line, status) in [("ca rotate", 2), ("ca rotate --yes", 0)] {
+        let second = tool(&voter, line);
+        assert!(
+            second.status == status && second.stderr.contains("bridge"),
+            "{second:?}"
+        );
+    }
     rotated();
 
     let daemon = ship.start_daemon();

@@ -171,7 +171,7 @@ fn an_evicted_host_notices_it_although_no_seed_answers() {
         .to_owned()
     };
     assert_eq!(membership(), "ok", "a known member answers");
-    voter.hivemind(&["evict", "web1"]).success();
+    voter.hivemind(&["evict", "web1", "--yes"]).success();
     assert_eq!(membership(), "fail");
 }
 

@@ -172,7 +172,7 @@ fn a_host_is_shown_as_down_after_restarts_and_on_new_nodes_until_it_returns_or_i
         text.contains("db1") && text.contains("it failed at")
     });
 
-    run(&voter.host, "drain db1").success();
+    run(&voter.host, "drain db1 --allow-outage").success();
     voter.wait_for("problems", |problems| {
         !problems.contains("healthy instance")
     });
@@ -185,7 +185,7 @@ fn a_host_is_shown_as_down_after_restarts_and_on_new_nodes_until_it_returns_or_i
     late.expect_up();
 
     // With its last instance, even a planned stop costs a service.
-    run(&voter.host, "drain db1").success();
+    run(&voter.host, "drain db1 --allow-outage").success();
     db_daemon.stop();
     voter.wait_for("/api/v1/problems", |problems| {
         problems.contains("service/db/stopped/db1")

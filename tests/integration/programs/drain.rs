@@ -64,11 +64,12 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
     shared_name(&["10.0.0.1", "10.0.0.2"]);
     answers(&["10.0.0.1", "10.0.0.2"]);
     assert_eq!(
-        web1.hivemind(&["drain", "web2"]).status,
+        web1.hivemind(&["drain", "web2", "--allow-outage"]).status,
         1,
         "a plain member drains only itself"
     );
-    web1.hivemind(&["drain", "--reason", "new disk"]).success();
+    web1.hivemind(&["drain", "--reason", "new disk", "--allow-outage"])
+        .success();
     answers(&["10.0.0.2"]);
     shared_name(&["10.0.0.2"]);
     assert_eq!(
@@ -139,7 +140,7 @@ fn a_drained_or_stopped_host_is_not_in_the_answers_while_another_instance_is_up(
             .all(|time| time.is_some_and(|time| time > 1_700_000_000_000)),
         "each event has its time: {events}"
     );
-    voter.hivemind(&["evict", "web2"]).success();
+    voter.hivemind(&["evict", "web2", "--yes"]).success();
     wait::until(
         || {
             voter

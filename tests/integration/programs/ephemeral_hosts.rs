@@ -91,7 +91,9 @@ fn an_ephemeral_host_stays_for_a_restart_leaves_at_a_shutdown_and_never_votes() 
 
     let daemon = host.spawn_daemon(&[]);
     assert_ne!(member_id(&host), id);
-    voter.hivemind(&["member", "delete", "web1"]).success();
+    voter
+        .hivemind(&["member", "delete", "web1", "--yes"])
+        .success();
     assert_eq!(
         daemon.wait(),
         Some(5),
@@ -225,9 +227,11 @@ fn a_gone_host_leaves_no_queue_to_its_successor_and_can_be_evicted() {
     voter.poll(&["queue", "list"], |list: &Value| !has_events(list));
     shut_down(daemon);
 
-    assert_eq!(voter.hivemind(&["evict", "web2"]).status, 1);
+    assert_eq!(voter.hivemind(&["evict", "web2", "--yes"]).status, 1);
     assert_eq!(
-        voter.hivemind(&["evict", "web1", "--json"]).json::<Value>()["token"]["usable"],
+        voter
+            .hivemind(&["evict", "web1", "--json", "--yes"])
+            .json::<Value>()["token"]["usable"],
         false
     );
     assert_eq!(Host::new().join(&[&token], "web1").status, 1);

@@ -216,7 +216,9 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
         );
     }
 
-    voter.hivemind(&["features", "enable", RECORDS_2]).success();
+    voter
+        .hivemind(&["features", "enable", RECORDS_2, "--yes"])
+        .success();
     hivemind_test_support::wait::until(
         || "the region is upgraded".to_owned(),
         || (voter.hivemind(&versions).status == 0).then_some(()),

@@ -136,7 +136,7 @@ fn a_member_that_lies_gains_no_right() {
         .init_with(&["--set", "http.anonymous=write"])
         .success();
     let _daemon = voter.start_daemon();
-    voter.hivemind(&["grants", "off"]).success();
+    voter.hivemind(&["grants", "off", "--yes"]).success();
     let admin = fs::read_to_string(credential(&voter, "admin")).unwrap();
     let host = Host::new();
     host.join(&[&voter.create_token(&[])], "web1").success();

@@ -88,7 +88,7 @@ fn while_grants_are_off_a_host_may_do_everything_and_doctor_says_how_to_end_that
             .map(str::to_owned)
     };
     assert_eq!(warning(&voter), None);
-    voter.hivemind(&["grants", "off"]).success();
+    voter.hivemind(&["grants", "off", "--yes"]).success();
     // The new host gets the setting with its first snapshot.
     let web = Host::new();
     web.join(

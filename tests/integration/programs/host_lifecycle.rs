@@ -22,13 +22,13 @@ fn a_host_is_reinstalled_renamed_and_moved_as_the_manual_says() {
     // The machine was re-installed: its data directory is gone.
     drop(daemon);
     std::fs::remove_dir_all(web.path("data")).unwrap();
-    voter.hivemind(&["evict", "web1"]).success();
+    voter.hivemind(&["evict", "web1", "--yes"]).success();
     web.hivemind(&["join", &voter.create_token(&[])]).success();
     let daemon = web.start_daemon();
     assert_eq!(names(&voter), ["eu1", "web1"]);
 
     // It gets another name.
-    web.hivemind(&["leave"]).success();
+    web.hivemind(&["leave", "--yes"]).success();
     daemon.wait();
     std::fs::remove_dir_all(web.path("data")).unwrap();
     web.edit_settings("name = \"web1\"", "name = \"shop1\"");

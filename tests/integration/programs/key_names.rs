@@ -134,7 +134,7 @@ async fn each_reader_finds_a_key_as_it_was_written() {
             json!(["3", { "": "3" }, { key: "3" }])
         );
 
-        for deletion in ["kv delete KEY", "kv delete --prefix KEY"] {
+        for deletion in ["kv delete KEY", "kv delete --prefix KEY --yes"] {
             run(&host, deletion, key).success();
             assert_eq!(
                 run(&host, "kv get KEY", key).status,

@@ -84,6 +84,6 @@ fn many_long_keys_between_short_ones_survive_a_restart_and_can_be_deleted_at_onc
     let _daemon = host.start_daemon();
     let exported = || tool(&host, "kv export").json::<Vec<Value>>().len();
     assert_eq!(exported(), entries.len());
-    tool(&host, "kv delete --prefix w/").success();
+    tool(&host, "kv delete --prefix w/ --yes").success();
     assert_eq!(exported(), 0);
 }

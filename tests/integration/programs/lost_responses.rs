@@ -22,15 +22,15 @@ const CHANGES: [(&[&str], &str); 10] = [
         "`hivemind credential list`",
     ),
     (&["token", "create"], "`hivemind token list`"),
-    (&["grants", "off"], "`hivemind grants show`"),
-    (&["leave", "web1"], "`hivemind members`"),
-    (&["evict", "web1"], "`hivemind members`"),
+    (&["grants", "off", "--yes"], "`hivemind grants show`"),
+    (&["leave", "web1", "--yes"], "`hivemind members`"),
+    (&["evict", "web1", "--yes"], "`hivemind members`"),
     (&["voters", "add", "web1"], "`hivemind voters list`"),
     (&["voters", "remove", "web1"], "`hivemind voters list`"),
     (&["leader", "transfer", "web1"], "`hivemind voters list`"),
-    (&["ca", "rotate"], "`hivemind ca show`"),
+    (&["ca", "rotate", "--yes"], "`hivemind ca show`"),
     (
-        &["features", "enable", "fast-joins"],
+        &["features", "enable", "fast-joins", "--yes"],
         "`hivemind features list`",
     ),
 ];
@@ -140,7 +140,7 @@ fn a_change_succeeds_even_if_the_requests_after_it_fail() {
             ),
         ),
         (
-            ["ca", "rotate", "--json"],
+            ["ca", "rotate", "--yes"],
             r#"{"fingerprint":"ab","outcome":"committed","position":"1.1-9"}"#.to_owned(),
         ),
     ];

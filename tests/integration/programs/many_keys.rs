@@ -90,7 +90,7 @@ fn a_repeated_import_adds_no_version_and_a_rollback_returns_value_and_flags() {
 }
 
 #[test]
-fn a_deletion_of_many_keys_shows_what_it_selects_and_asks_on_a_terminal() {
+fn a_deletion_of_many_keys_shows_what_it_selects_and_needs_a_confirmation() {
     let (host, _daemon) = Host::first_voter();
     let keys = Value::from_iter(
         ["other", "test/a", "test2/b", "test2/c"].map(|key| json!({ "key": key, "value": "" })),
@@ -136,7 +136,8 @@ fn a_deletion_of_many_keys_shows_what_it_selects_and_asks_on_a_terminal() {
     }
 
     import(&host, "kv", &keys);
-    let script = tool(&host, "kv delete --prefix test");
+    assert_eq!(tool(&host, "kv delete --prefix test").status, 2);
+    let script = tool(&host, "kv delete --prefix test --yes");
     assert!(
         script.stdout == "deleted 3 keys\n" && script.stderr.contains("also selects test2/;"),
         "{script:?}"

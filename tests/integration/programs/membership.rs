@@ -84,7 +84,7 @@ fn a_host_joins_publishes_restarts_and_is_evicted() {
         state_of(members, "web1") == Some(MemberState::Reachable)
     });
 
-    let evicted = voter.hivemind(&["evict", "web1"]);
+    let evicted = voter.hivemind(&["evict", "web1", "--yes"]);
     assert_eq!(evicted.status, 0, "{evicted:?}");
     assert_eq!(
         Host::new().join(&[&token], "web1").status,
@@ -92,7 +92,7 @@ fn a_host_joins_publishes_restarts_and_is_evicted() {
         "the host cannot return with its token"
     );
     assert_eq!(
-        voter.hivemind(&["evict", "web1"]).status,
+        voter.hivemind(&["evict", "web1", "--yes"]).status,
         1,
         "already evicted"
     );
@@ -111,11 +111,39 @@ fn each_removal_of_a_proxy_warns_that_its_nginx_keeps_serving() {
         let proxy = Host::new();
         proxy.join(&[&token, "--roles", "nginx"], name).success();
         let _proxy_daemon = proxy.start_daemon();
-        let output = voter.hivemind(&[command, name]);
+        let output = voter.hivemind(&[command, name, "--yes"]);
         assert!(
             output.status == 0 && output.stderr.contains(&format!("nginx on {name}")),
             "{output:?}"
         );
+    }
+}
+
+#[test]
+fn a_removal_says_what_the_cluster_loses_and_needs_a_confirmation() {
+    let (voter, _daemon) = Host::first_voter();
+    let web = Host::new();
+    web.join(&[&voter.create_token(&[])], "web1").success();
+    let file = "[[service]]\nname = 'shop'\nport = 80\n[[http]]\nnames = ['www.example.org']\nservice = 'shop'\n";
+    std::fs::write(web.path("hosts.d/shop.toml"), file).unwrap();
+    let _web_daemon = web.start_daemon();
+    voter.poll(&["routes"], |list: &serde_json::Value| {
+        list["routes"][0]["healthy"] == 1
+    });
+    for (host, command, status) in [
+        (&web, &["leave"][..], 2),
+        (&voter, &["evict", "web1"], 2),
+        (&voter, &["member", "delete", "web1"], 2),
+        (&voter, &["member", "delete", "web1", "--yes"], 0),
+    ] {
+        let output = host.hivemind(command);
+        let says = |text| output.stderr.contains(text);
+        assert!(
+            output.status == status && says("www.example.org") && says("`shop`"),
+            "{command:?}: {output:?}"
+        );
+        assert_eq!(says("--yes"), status == 2, "{output:?}");
+        assert_eq!(says("still running"), command != ["leave"], "{output:?}");
     }
 }
 
@@ -126,7 +154,7 @@ fn a_host_without_a_credential_can_leave_over_its_socket() {
     let web = Host::new();
     web.join(&[&token], "web1").success();
     let daemon = web.start_daemon();
-    web.hivemind(&["leave"]).success();
+    web.hivemind(&["leave", "--yes"]).success();
     assert_eq!(daemon.wait(), Some(NOT_A_MEMBER));
     assert_eq!(
         voter
@@ -150,7 +178,7 @@ fn doctor_detects_that_the_host_was_evicted_while_it_was_down() {
         before.status == 0 && before.stdout.contains("ok    membership"),
         "{before:?}"
     );
-    voter.hivemind(&["evict", "web1"]).success();
+    voter.hivemind(&["evict", "web1", "--yes"]).success();
     let after = web.hivemind(&["doctor"]);
     assert!(
         after.status == 1 && after.stdout.contains("FAIL  membership"),
@@ -165,7 +193,7 @@ fn history_shows_the_events_of_a_former_member_and_the_log_shows_the_operator() 
     let web = Host::new();
     web.join(&[&token], "web1").success();
     let daemon = web.start_daemon();
-    voter.hivemind(&["evict", "web1"]).success();
+    voter.hivemind(&["evict", "web1", "--yes"]).success();
     daemon.wait();
     let history = voter.hivemind(&["history", "web1"]).success();
     let lines: Vec<&str> = history.lines().collect();

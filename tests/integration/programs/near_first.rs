@@ -160,7 +160,7 @@ fn each_site_gets_its_own_instances_and_no_private_address_of_another() {
         "explain --offline b.example.org",
         "to web, near first",
     );
-    run(&rome, "service drain web").success();
+    run(&rome, "service drain web --allow-outage").success();
     expect_template(&rome, "near: eu1,");
 }
 

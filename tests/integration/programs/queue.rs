@@ -360,7 +360,12 @@ fn an_interrupted_retry_doubles_nothing_and_a_host_does_not_leave_with_events() 
             "{refused:?}"
         );
     }
-    run(&voter, "member delete ship1").success();
+    let unconfirmed = run(&voter, "member delete ship1");
+    assert!(
+        unconfirmed.status == 2 && unconfirmed.stderr.contains("4 queued events"),
+        "{unconfirmed:?}"
+    );
+    run(&voter, "member delete ship1 --yes").success();
     voter.poll(&["queue", "list"], is_listed);
 
     daemon.wait_for_log("removed with queued events");

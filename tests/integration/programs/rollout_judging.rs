@@ -191,7 +191,10 @@ fn the_drain_of_a_failed_rollout_yields_and_that_of_an_operator_does_not() {
     let download_fails = |options| cluster.run(&format!("{ROLLOUT} --on web1 {options}"), "exit 1");
     assert_fails(&download_fails(""), 1, "stays drained");
     wait_for_statuses(&cluster, "draining passing");
-    hosts[1].0.hivemind(&["service", "drain", "web"]).success();
+    hosts[1]
+        .0
+        .hivemind(&["service", "drain", "web", "--allow-outage"])
+        .success();
     let statuses_are = |expected: [&'static str; 2]| {
         cluster.voter.poll(&["services", "web"], |list: &Value| {
             [0, 1].map(|index| &list["services"][index]["status"]) == expected

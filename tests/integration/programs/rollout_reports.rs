@@ -63,9 +63,13 @@ fn a_failed_rollout_shows_its_untouched_hosts_and_the_check_behind_its_drain() {
     } else {
         [&web1, &web2]
     };
-    hosts[0].hivemind(&["service", "drain", "web"]).success();
+    hosts[0]
+        .hivemind(&["service", "drain", "web", "--allow-outage"])
+        .success();
     wait_for_problems(&cluster.voter, &[("unhealthy", "critical")]);
-    hosts[1].hivemind(&["service", "drain", "web"]).success();
+    hosts[1]
+        .hivemind(&["service", "drain", "web", "--allow-outage"])
+        .success();
     wait_for_problems(&cluster.voter, &[("rollout", "warning")]);
 }
 

@@ -61,7 +61,7 @@ const DEFINITIONS: [(&str, &str, &str, Repetition); 10] = [
     ),
     ("kv protect", "secrets", "", Harmless),
     ("stream protect", "orders", "", Harmless),
-    ("grants off", "", "", Harmless),
+    ("grants off", "--yes", "", Harmless),
     ("grants on", "", "", Harmless),
 ];
 

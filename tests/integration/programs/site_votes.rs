@@ -94,7 +94,11 @@ fn hosts_get_their_sites_from_tokens_and_leaders_go_where_an_operator_wants() {
     wait_for(&first, "region verify eu", "are equal");
     wait_for(&second, "region verify --control-plane", "are equal");
     wait_for(&second, "region show eu", "last found equal at");
-    wait_for(&first, "region verify eu --trust eu2", "nothing to choose");
+    wait_for(
+        &first,
+        "region verify eu --trust eu2 --yes",
+        "nothing to choose",
+    );
 
     wait_for(
         &first,

@@ -168,7 +168,7 @@ fn respond_with(mut stream: TcpStream, body: &str) {
 fn a_progress_line_appears_only_on_a_terminal_and_is_removed_at_the_end() {
     let server = SlowServer(TcpListener::bind("127.0.0.1:0").unwrap());
     let mut file = tempfile().unwrap();
-    let leave = ["leave", "web1"];
+    let leave = ["leave", "web1", "--yes"];
     let (mut with_file, first) =
         server.run_client(&leave, Stdio::null(), file.try_clone().unwrap().into());
     let mut terminal = Terminal::new();

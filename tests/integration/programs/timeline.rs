@@ -38,7 +38,7 @@ fn the_timeline_has_all_kinds_and_outlives_a_restart_without_a_quorum() {
         .success();
     timeline_with(&first, &["--kind", "problem"], &["no report yet"]);
     first
-        .hivemind(&["drain", "eu2", "--reason", "new disk"])
+        .hivemind(&["drain", "eu2", "--reason", "new disk", "--allow-outage"])
         .success();
     first.hivemind(&["leader", "transfer", "eu2"]).success();
     let texts = [

@@ -130,7 +130,7 @@ fn only_an_admin_changes_a_hook_for_problems_and_a_test_shows_the_answer() {
         "kv --table registry set problems/web-hooks/ID/reported {}",
         "kv --table registry delete problems/web-hooks/ID",
         "kv --table registry purge problems/web-hooks/ID",
-        "kv --table registry delete --prefix problems/",
+        "kv --table registry delete --prefix problems/ --yes",
     ] {
         let refused = as_writer(&line.replace("ID", &id));
         assert!(

@@ -84,7 +84,7 @@ fn the_examples_of_records_work_as_printed() {
         "hivemind kv purge",
         "hivemind kv export",
         "hivemind kv delete --prefix settings/ --dry-run",
-        "hivemind kv delete --prefix settings/`",
+        "hivemind kv delete --prefix settings/ --yes",
         "hivemind kv import",
         "hivemind token create --grant",
         "hivemind credential set",

@@ -79,7 +79,7 @@ fn without_the_ca_key_the_restored_cluster_gets_a_new_ca_that_the_recovery_key_s
     let mut backed_up = BackedUpCluster::new(&[]);
     let former = [3, 4].map(|index| certificate(&backed_up.cluster.hosts[index]));
     let new_key = backed_up.cluster.hosts[0]
-        .hivemind(&["recovery-key"])
+        .hivemind(&["recovery-key", "--yes"])
         .success();
     backed_up.cluster.wait_until_in_sync();
     backed_up.lose_all_voters();
@@ -119,7 +119,9 @@ fn a_host_follows_although_the_backup_knows_none_of_its_cas() {
     // A host also presents a certificate of the CA before its own.
     for _rotation in 0..2 {
         let former: Vec<String> = cluster.hosts.iter().map(certificate).collect();
-        cluster.hosts[0].hivemind(&["ca", "rotate"]).success();
+        cluster.hosts[0]
+            .hivemind(&["ca", "rotate", "--yes"])
+            .success();
         let renewed = || {
             cluster
                 .hosts
@@ -133,7 +135,7 @@ fn a_host_follows_although_the_backup_knows_none_of_its_cas() {
             || renewed().then_some(()),
         );
         cluster.hosts[0]
-            .hivemind(&["ca", "retire", "--now"])
+            .hivemind(&["ca", "retire", "--now", "--yes"])
             .success();
         cluster.wait_until_in_sync();
     }
@@ -201,7 +203,7 @@ fn a_region_continues_after_a_restore_with_a_voter_that_the_backup_does_not_know
     cluster.hosts[0]
         .hivemind(&["backup", "--force", &backed_up.backup])
         .success();
-    cluster.hosts[3].hivemind(&["leave"]).success();
+    cluster.hosts[3].hivemind(&["leave", "--yes"]).success();
     cluster.daemons[3].take().unwrap().wait();
     cluster.hosts[0]
         .hivemind(&["kv", "put", "--region", "eu", "after", "the backup"])
@@ -488,7 +490,10 @@ fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
     ];
     assert_eq!(backed_up.restore(&options).status, 1, "the cluster works");
     // The CA in the backup is not trusted any more.
-    for arguments in [&["ca", "rotate"][..], &["ca", "retire", "--now"]] {
+    for arguments in [
+        &["ca", "rotate", "--yes"][..],
+        &["ca", "retire", "--now", "--yes"],
+    ] {
         backed_up.cluster.hosts[0].hivemind(arguments).success();
     }
     backed_up.cluster.wait_until_in_sync();
@@ -559,7 +564,10 @@ fn a_new_machine_restores_the_cluster_and_the_remaining_hosts_follow() {
         .all(|(name, id)| before.get(&name) == Some(&id));
     assert!(kept, "no host joined again: {before:?} {members:?}");
     // The new machine admits others, also under the names of lost hosts.
-    backed_up.new_machine.hivemind(&["evict", "h1"]).success();
+    backed_up
+        .new_machine
+        .hivemind(&["evict", "h1", "--yes"])
+        .success();
     let token = backed_up
         .new_machine
         .hivemind(&["token", "create"])
@@ -581,7 +589,7 @@ fn a_restore_lists_what_it_undoes_and_a_host_that_joined_later_can_follow_the_ad
     let late = Host::in_network(&backed_up.cluster.network, 7, Family::V4);
     late.set_up(&["join", &first.create_token(&[])]).success();
     let late_daemon = late.start_daemon();
-    first.hivemind(&["evict", "h5"]).success();
+    first.hivemind(&["evict", "h5", "--yes"]).success();
     backed_up.cluster.daemons.pop();
     backed_up.cluster.hosts.pop();
     backed_up.cluster.wait_until_in_sync();

@@ -507,7 +507,8 @@ fn a_cache_that_cannot_be_written_and_a_damaged_list_of_drained_services_are_pro
     });
     host.hivemind(&["service", "add", "web", "--port", "80"])
         .success();
-    host.hivemind(&["service", "drain", "web"]).success();
+    host.hivemind(&["service", "drain", "web", "--allow-outage"])
+        .success();
     host.poll(&["problems"], |list| {
         !has(list, "no service is drained any more")
     });

@@ -192,7 +192,7 @@ fn a_host_behind_nat_stays_a_member_until_it_fails() {
         });
     }
     cluster.hosts[(leader + 1) % VOTERS]
-        .hivemind(&["evict", &lost.name])
+        .hivemind(&["evict", &lost.name, "--yes"])
         .success();
     ship.poll(&["problems"], |list: &Problems| list.problems.is_empty());
     for host in [&ship, &cluster.hosts[0]] {

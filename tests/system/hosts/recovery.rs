@@ -19,7 +19,7 @@ use crate::cluster::{Cluster, VOTERS};
 fn cluster_without_majority() -> (Cluster, String) {
     let mut cluster = Cluster::new(5, Family::V4);
     let new_key = cluster.hosts[0]
-        .hivemind(&["recovery-key"])
+        .hivemind(&["recovery-key", "--yes"])
         .success()
         .trim()
         .to_owned();
@@ -39,7 +39,7 @@ fn cluster_without_majority() -> (Cluster, String) {
         3,
         "there is no majority"
     );
-    let drain = cluster.hosts[3].hivemind(&["drain"]);
+    let drain = cluster.hosts[3].hivemind(&["drain", "--allow-outage"]);
     assert!(
         drain.status == 3 && drain.stderr.contains("`hivemind service drain SERVICE`"),
         "{drain:?}"
@@ -97,7 +97,7 @@ fn one_voter_continues_the_cluster_and_new_machines_replace_the_lost_ones() {
     cluster.commit(0, "after the recovery");
     for index in 1..VOTERS {
         survivor
-            .hivemind(&["evict", &cluster.hosts[index].name])
+            .hivemind(&["evict", &cluster.hosts[index].name, "--yes"])
             .success();
     }
     let token = survivor

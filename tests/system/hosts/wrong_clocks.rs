@@ -179,9 +179,8 @@ fn clocks_that_were_ahead_cause_no_trouble_once_they_are_set() {
     // New events have the correct time again.
     let first = &cluster.hosts[0];
     let last_event_time = || {
-        ["drain", "resume"]
-            .iter()
-            .for_each(|command| drop(first.hivemind(&[command])));
+        first.hivemind(&["drain", "--allow-outage"]);
+        first.hivemind(&["resume"]);
         let events = first.hivemind(&["events", "--json"]).success();
         serde_json::from_str::<LoggedEvent>(events.lines().last()?)
             .ok()?

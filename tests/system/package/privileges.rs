@@ -66,7 +66,7 @@ fn join_as_root_uses_a_settings_file_that_the_service_can_read() {
 
     // The refused attempt did not use the token, so it can admit the host once more.
     sandbox.sh(
-        "hivemind --config /srv/eu1/node.toml evict web1 --keep-token; rm -r /var/lib/hivemind",
+        "hivemind --config /srv/eu1/node.toml evict web1 --keep-token --yes; rm -r /var/lib/hivemind",
     );
     sandbox.sh(join);
     assert_eq!(

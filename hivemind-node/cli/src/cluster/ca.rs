@@ -38,7 +38,7 @@ pub enum CaSubcommand {
     /// Create a new CA. The old one stays trusted until you retire it
     #[command(after_help = "Example:\n  hivemind ca rotate")]
     Rotate {
-        /// Do not ask if absent hosts may be locked out
+        /// Confirm that absent hosts may be locked out
         #[arg(long)]
         yes: bool,
     },
@@ -48,7 +48,7 @@ pub enum CaSubcommand {
         /// Retire it within a day of the rotation. Use this if its key was stolen
         #[arg(long)]
         now: bool,
-        /// Do not ask if absent hosts may be locked out
+        /// Confirm that absent hosts may be locked out
         #[arg(long)]
         yes: bool,
     },
@@ -123,13 +123,12 @@ async fn change<T: DeserializeOwned + Send>(
     printer: &Printer,
 ) -> Result<T, CliError> {
     let effect = "these hosts were not heard since the previous change of the CA, so this one may lock them out until `hivemind join TOKEN` runs on each";
-    let asks_first = lock_out::asks_first(yes);
-    if asks_first {
+    if !yes {
         let plan: WithLockedOut<T> = client.query(&format!("{path}?dry_run=true"), body).await?;
         lock_out::ask(effect, &plan.locked_out.into_iter().collect(), printer)?;
     }
     let result: WithLockedOut<T> = client.post(path, body).await?;
-    if !asks_first {
+    if yes {
         lock_out::warn(effect, &result.locked_out.into_iter().collect(), printer);
     }
     Ok(result.item)

@@ -34,7 +34,7 @@ pub enum FeaturesSubcommand {
     Enable {
         #[command(flatten)]
         choice: FeatureChoice,
-        /// Do not ask, even if absent hosts may be locked out
+        /// Confirm that absent hosts may be locked out
         #[arg(long)]
         yes: bool,
     },
@@ -126,8 +126,7 @@ async fn enable(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
-    let asks_first = lock_out::asks_first(yes);
-    if asks_first && let Some(pending) = would_enable(client, choice).await? {
+    if !yes && let Some(pending) = would_enable(client, choice).await? {
         let absent = lock_out::absent_hosts(client).await?;
         lock_out::warn(effect, &absent, printer);
         let may_separate = pending.iter().any(needs_operator);
@@ -137,7 +136,7 @@ async fn enable(
         confirm(absent.is_empty() && !may_separate, printer)?;
     }
     change(client, Action::Enable, choice, printer).await?;
-    if !asks_first {
+    if yes {
         lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     }
     Ok(())

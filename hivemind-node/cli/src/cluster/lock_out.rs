@@ -7,7 +7,7 @@ use hivemind_api::model::{AdmittedHostDetails, LocatedMembers, MemberState};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::error::CliError;
-use crate::terminal::input::{confirm, is_at_terminal};
+use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
 /// The maximum number of hosts that a warning names.
@@ -25,12 +25,6 @@ pub(crate) fn warn(effect: &str, hosts: &BTreeSet<String>, printer: &Printer) {
         String::new()
     };
     printer.note(&format!("warning: {effect}: {}{more}", named.join(", ")));
-}
-
-/// Whether to look for the hosts before the change. A script sends only the change, as it always
-/// has, and gets the warning afterwards.
-pub(crate) fn asks_first(yes: bool) -> bool {
-    !yes && is_at_terminal()
 }
 
 /// Like [`warn`], and then asks for confirmation.

@@ -1,14 +1,13 @@
-//! `hivemind members`, `member`, `drain`, `resume`, `leave` and `evict`.
+//! `hivemind members`, `member`, `drain` and `resume`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
     ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody,
-    EvictedToken, HostQueues, Located, LocatedMembers, MaybeEphemeral, Member, MemberRef,
-    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult, Status, VotingStatus,
+    Located, LocatedMembers, MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody,
+    PermissionsResult, SiteBody, SiteResult, Status, VotingStatus,
 };
-use hivemind_client::routes;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::region::RegionName;
@@ -17,11 +16,11 @@ use hivemind_daemon::UnknownSite;
 use serde::Serialize;
 
 use super::access::credentials::{GrantChanges, describe, note_unconfirmed};
-use super::access::id_prefix::short_id;
 use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
+use super::drain_checks::{Lookup, refuse_outage, remaining_drains};
 use super::drain_wait::wait_for_clients;
-use super::drain_warnings::{Lookup, remaining_drains, warn_of_emptied_names};
 use super::host_versions::HostVersions;
+use super::removal::evict;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
@@ -31,7 +30,6 @@ use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::system_clock::format_time;
-use crate::terminal::input::confirm_at_terminal;
 use crate::terminal::printer::Printer;
 
 /// Subcommands of `hivemind member`.
@@ -472,7 +470,10 @@ fn names_in(
 }
 
 /// The name in the arguments, or that of the node which receives the request.
-async fn name_or_own(client: &ApiClient, name: Option<&NodeName>) -> Result<String, CliError> {
+pub(super) async fn name_or_own(
+    client: &ApiClient,
+    name: Option<&NodeName>,
+) -> Result<String, CliError> {
     match name {
         Some(name) => Ok(name.to_string()),
         None => Ok(client.get::<Status>("/api/v1/status").await?.name),
@@ -485,9 +486,13 @@ pub(crate) async fn drain(
     name: Option<&NodeName>,
     reason: Option<&Label>,
     wait: bool,
+    allow_outage: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
+    if !allow_outage {
+        refuse_outage(client, Some(&name), |_| true, printer).await?;
+    }
     let body = DrainMemberBody {
         id: None,
         reason: reason.map(ToString::to_string),
@@ -495,13 +500,6 @@ pub(crate) async fn drain(
     let advice = format!("`hivemind service drain {name}`");
     let result = act_on_host(client, &name, "drain", &body, &advice).await?;
     let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
-    warn_of_emptied_names(
-        client,
-        &services,
-        |one| one.detail.instance.host == name,
-        printer,
-    )
-    .await;
     let drained: Vec<&str> = services
         .services
         .iter()
@@ -549,7 +547,7 @@ async fn is_only_service(client: &ApiClient, name: &str) -> bool {
 }
 
 /// A member, or a host that is down.
-async fn find_host(
+pub(super) async fn find_host(
     client: &ApiClient,
     name: &str,
     consistency: &str,
@@ -777,150 +775,4 @@ fn merge_roles(
         None => given_regions,
     };
     [roles, regions].concat()
-}
-
-pub(crate) async fn leave(
-    client: &ApiClient,
-    name: Option<&NodeName>,
-    yes: bool,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let name = name_or_own(client, name).await?;
-    confirm_at_terminal(
-        yes,
-        &format!(
-            "{name} leaves the cluster. To return, it needs a new join token and an empty data \
-             directory"
-        ),
-        printer,
-    )?;
-    let progress = printer.progress(format!("removing {name}"));
-    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
-    let result: ActionResult = client
-        .post(
-            &format!("/api/v1/members/{name}/leave"),
-            &ActionBody::default(),
-        )
-        .await?;
-    drop(progress);
-    printer.result(&result, |result| {
-        format!("{} has left the cluster\n", member_name(&result.member))
-    })?;
-    warn_of_frozen_files(host, printer);
-    Ok(())
-}
-
-/// The files that the roles of a removed host have written stay in use, but are not updated.
-fn warn_of_frozen_files(host: Lookup<Option<Member>>, printer: &Printer) {
-    let host = host.or_note("the roles of the host", printer).flatten();
-    let Some(Member { name, roles, .. }) = host else {
-        return;
-    };
-    for role in roles {
-        match role.as_str() {
-            "nginx" => printer.note(&format!(
-                "warning: nginx on {name} keeps serving a frozen list of instances, and ignores drains and failures; send its clients to \
-                 another proxy, then delete its hivemind.conf (by default in /etc/nginx/conf.d) and reload nginx"
-            )),
-            "hosts_file" => printer.note(&format!(
-                "warning: the hosts file of {name} keeps a frozen list of addresses; delete hivemind's lines from it"
-            )),
-            _ => {}
-        }
-    }
-}
-
-/// Names the credentials that a thief finds in the queue of a host.
-async fn note_queued_secrets(client: &ApiClient, name: &NodeName, printer: &Printer) {
-    let found: Result<HostQueues, CliError> =
-        client.get(&routes::queues().with("host", name)).await;
-    let queues = match found {
-        Ok(found) => found.queues,
-        Err(error) => {
-            printer.note(&format!(
-                "the credentials in the queue of {name} are unknown: {}",
-                error.message().unwrap_or_default()
-            ));
-            Vec::new()
-        }
-    };
-    for credential in queues.iter().flat_map(|queue| &queue.credentials) {
-        printer.note(&format!(
-            "the queue of {name} may hold the secret of the credential {}; after a theft, run `hivemind credential rotate {} --overlap 0s`",
-            credential.label, credential.id
-        ));
-    }
-}
-
-pub(crate) async fn evict(
-    client: &ApiClient,
-    name: &NodeName,
-    keep_token: bool,
-    yes: bool,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let token = if keep_token {
-        ""
-    } else {
-        ", and so is the join token that admitted it"
-    };
-    confirm_at_terminal(
-        yes,
-        &format!("{name} is removed from the cluster. Its key is revoked for good{token}"),
-        printer,
-    )?;
-    let host = Lookup::run(find_host(client, name.as_str(), "local")).await;
-    let result: ActionResult = client
-        .post(
-            &format!("/api/v1/members/{name}/evict"),
-            &ActionBody {
-                keep_token,
-                ..ActionBody::default()
-            },
-        )
-        .await?;
-    printer.result(&result, |result| {
-        format!(
-            "evicted {} and revoked its key\n",
-            member_name(&result.member)
-        )
-    })?;
-    warn_of_fork(client, printer).await;
-    warn_of_frozen_files(host, printer);
-    note_queued_secrets(client, name, printer).await;
-    if !keep_token {
-        printer.note(&format!(
-            "if {name} was stolen, replace all credentials of its programs; without a link, it could not report them"
-        ));
-    }
-    let Some(EvictedToken {
-        id,
-        usable,
-        other_hosts,
-    }) = &result.token
-    else {
-        return Ok(());
-    };
-    let id = short_id(id);
-    if *usable {
-        let advice = if keep_token {
-            String::new()
-        } else {
-            format!("; to revoke it, run `hivemind token delete {id}`")
-        };
-        printer.note(&format!(
-            "the join token {id}, which admitted {name}, can still be used{advice}"
-        ));
-    } else {
-        printer.note(&format!(
-            "the join token {id}, which admitted {name}, cannot be used any more"
-        ));
-    }
-    if !other_hosts.is_empty() {
-        printer.note(&format!(
-            "the same token admitted {}; check them if {name} was stolen",
-            other_hosts.join(", ")
-        ));
-    }
-    Ok(())
 }

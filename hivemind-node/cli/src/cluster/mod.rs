@@ -2,8 +2,8 @@
 
 pub(crate) mod access;
 pub(crate) mod ca;
+pub(crate) mod drain_checks;
 pub(crate) mod drain_wait;
-pub(crate) mod drain_warnings;
 pub(crate) mod features;
 mod fork_warning;
 mod host_versions;
@@ -11,6 +11,7 @@ pub(crate) mod lock_out;
 pub(crate) mod members;
 pub(crate) mod monitoring;
 pub(crate) mod raft_groups;
+pub(crate) mod removal;
 pub(crate) mod role_list;
 pub(crate) mod sites;
 pub(crate) mod timing;

@@ -17,7 +17,7 @@ use crate::cluster::lock_out;
 use crate::cluster::members::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::{confirm, confirm_at_terminal, read_recovery_key};
+use crate::terminal::input::{confirm, confirm_effect, read_recovery_key};
 use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/recovery";
@@ -205,7 +205,7 @@ pub(crate) async fn replace_key(
         "until these absent hosts have returned, a recovery with the new key locks them out";
     lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     // The name of the command suggests that it only shows the key.
-    confirm_at_terminal(
+    confirm_effect(
         yes,
         "this creates a new recovery key. Your stored key is then not valid any more",
         printer,

@@ -15,6 +15,7 @@ use crate::connection::client::ApiClient;
 use crate::connection::features::require_named_feature;
 use crate::error::CliError;
 use crate::system_clock::{format_time, wall_time};
+use crate::terminal::input::confirm_effect;
 use crate::terminal::printer::{Printer, counted};
 
 const PATH: &str = "/api/v1/acme";
@@ -35,6 +36,9 @@ pub enum AcmeSubcommand {
         /// Domains to remove. Default: all
         #[arg(value_name = "DOMAIN")]
         domains: Vec<String>,
+        /// Confirm that certificates which routes use will expire
+        #[arg(long)]
+        yes: bool,
     },
     /// Repeat failed orders now, for example after you have repaired DNS
     #[command(after_help = "Example:\n  hivemind acme retry www.example.org")]
@@ -77,7 +81,9 @@ pub(crate) async fn run(
     match subcommand {
         None => show(client, printer).await,
         Some(AcmeSubcommand::Enable(args)) => enable(client, args, printer).await,
-        Some(AcmeSubcommand::Disable { domains }) => disable(client, domains, printer).await,
+        Some(AcmeSubcommand::Disable { domains, yes }) => {
+            disable(client, domains, *yes, printer).await
+        }
         Some(AcmeSubcommand::Retry { name }) => retry(client, name.as_ref(), printer).await,
         Some(AcmeSubcommand::Rotate) => rotate(client, printer).await,
     }
@@ -126,24 +132,41 @@ fn read_ca(file: &Path) -> Result<String, CliError> {
 async fn disable(
     client: &ApiClient,
     domains: &[String],
+    yes: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let mut body = AcmeDisableBody::default();
     body.domains = domains.to_vec();
-    let change: AcmeChange = client.post(&format!("{PATH}/disable"), &body).await?;
+    let path = format!("{PATH}/disable");
+    if !yes {
+        let before: AcmeStatus = client.get(PATH).await?;
+        let plan: AcmeChange = client.query(&format!("{path}?dry_run=true"), &body).await?;
+        let ended = unrenewed(&plan.status).saturating_sub(unrenewed(&before));
+        let effect = format!(
+            "this ends the renewal of {} that routes use",
+            counted(ended, "certificate")
+        );
+        confirm_effect(ended == 0, &effect, printer)?;
+    }
+    let change: AcmeChange = client.post(&path, &body).await?;
     printer.result(&change, |change| describe_settings(&change.status))?;
     if let Some(warning) = &change.warning {
         printer.note(&format!("warning: {warning}"));
     }
-    let is_left = |name: &&AcmeName| name.expires_ms.is_some() && name.renewal_ms.is_none();
-    let left = change.status.names.iter().filter(is_left).count();
+    let left = unrenewed(&change.status);
     if left > 0 {
         printer.note(&format!(
             "warning: routes use {} that will expire; `hivemind acme` says when",
-            counted(left as u64, "certificate")
+            counted(left, "certificate")
         ));
     }
     Ok(())
+}
+
+/// The number of certificates that routes use, and that no proxy will renew.
+fn unrenewed(status: &AcmeStatus) -> u64 {
+    let is_left = |name: &&AcmeName| name.expires_ms.is_some() && name.renewal_ms.is_none();
+    status.names.iter().filter(is_left).count() as u64
 }
 
 async fn retry(

@@ -9,7 +9,7 @@ use rustix::termios::{LocalModes, OptionalActions, Termios, tcgetattr, tcsetattr
 use super::printer::Printer;
 use crate::error::CliError;
 
-/// Asks for confirmation, unless `is_confirmed`.
+/// Asks for confirmation, unless `is_confirmed`. Without a terminal, the command is refused.
 pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliError> {
     if is_confirmed {
         return Ok(());
@@ -17,27 +17,22 @@ pub(crate) fn confirm(is_confirmed: bool, printer: &Printer) -> Result<(), CliEr
     match ask("type `yes` to continue:", false, printer)?.as_deref() {
         Some("yes") => Ok(()),
         Some(_) => Err(CliError::Refused("nothing was changed".to_owned())),
-        None => Err(CliError::Usage("pass --yes to confirm".to_owned())),
+        None => Err(CliError::Usage(
+            "nothing was changed; pass --yes to confirm".to_owned(),
+        )),
     }
 }
 
-/// Says what will happen, and asks for confirmation, but only at a terminal: scripts have always
-/// run the command without a prompt.
-pub(crate) fn confirm_at_terminal(
+/// Like [`confirm`], but first says what will happen.
+pub(crate) fn confirm_effect(
     is_confirmed: bool,
     effect: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    if is_confirmed || !is_at_terminal() {
-        return Ok(());
+    if !is_confirmed {
+        printer.note(effect);
     }
-    printer.note(effect);
-    confirm(false, printer)
-}
-
-/// Whether a person types the input and reads the output.
-pub(crate) fn is_at_terminal() -> bool {
-    io::stdin().is_terminal() && io::stdout().is_terminal()
+    confirm(is_confirmed, printer)
 }
 
 /// Reads the recovery key from a file, or asks for it. `None` if the user continues without it.

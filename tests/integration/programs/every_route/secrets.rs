@@ -164,7 +164,7 @@ async fn the_query_leaves_the_record_of_a_hook_when_no_older_node_can_deliver_it
     );
     for feature in ["records-2", "sessions", "records-3"] {
         site.tool(&format!("features release {feature}"));
-        site.tool(&format!("features enable {feature}"));
+        site.tool(&format!("features enable {feature} --yes"));
     }
     wait::until(table, || {
         (table().matches("?***").count() == 2).then_some(())

@@ -8,7 +8,10 @@ use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
+use crate::terminal::input::confirm_effect;
 use crate::terminal::printer::Printer;
+
+const EFFECT_OF_OFF: &str = "this lets every host and credential read, change and delete all records, including protected ones";
 
 /// Subcommands of `hivemind grants`.
 #[derive(Clone, Copy, Debug, Subcommand)]
@@ -18,7 +21,13 @@ pub enum GrantsSubcommand {
     Show,
     /// Stop enforcing grants: every host and credential gets full access to records
     #[command(after_help = "Example:\n  hivemind grants off")]
-    Off(EnsureArgs),
+    Off {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+        #[command(flatten)]
+        ensure: EnsureArgs,
+    },
     /// Enforce the grants of hosts and credentials again. Takes effect immediately
     #[command(after_help = "Example:\n  hivemind grants on")]
     On(EnsureArgs),
@@ -31,8 +40,10 @@ pub(crate) async fn run(
 ) -> Result<(), CliError> {
     match subcommand {
         GrantsSubcommand::Show => show(client, printer).await,
-        GrantsSubcommand::Off(ensure) => switch(client, false, *ensure, printer).await,
-        GrantsSubcommand::On(ensure) => switch(client, true, *ensure, printer).await,
+        GrantsSubcommand::Off { yes, ensure } => {
+            switch(client, false, *yes, *ensure, printer).await
+        }
+        GrantsSubcommand::On(ensure) => switch(client, true, true, *ensure, printer).await,
     }
 }
 
@@ -43,7 +54,7 @@ async fn show(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     })
 }
 
-async fn plan(client: &ApiClient, enabled: bool) -> Result<Plan, CliError> {
+async fn plan(client: &ApiClient, enabled: bool, is_confirmed: bool) -> Result<Plan, CliError> {
     let mut plan = Plan::new("setting", "grants");
     let found: Option<GrantsSetting> = client.find_latest("/api/v1/grants").await?;
     if plan.compare(
@@ -52,6 +63,9 @@ async fn plan(client: &ApiClient, enabled: bool) -> Result<Plan, CliError> {
         Some(enabled),
         ToString::to_string,
     ) {
+        if !is_confirmed {
+            plan.deletes(EFFECT_OF_OFF.to_owned());
+        }
         plan.post("/api/v1/grants".to_owned(), &GrantsSetting { enabled });
     }
     Ok(plan)
@@ -60,14 +74,18 @@ async fn plan(client: &ApiClient, enabled: bool) -> Result<Plan, CliError> {
 async fn switch(
     client: &ApiClient,
     enabled: bool,
+    is_confirmed: bool,
     ensure: EnsureArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
     if ensure.is_on {
         return ensure
-            .run(client, printer, async || plan(client, enabled).await)
+            .run(client, printer, async || {
+                plan(client, enabled, is_confirmed).await
+            })
             .await;
     }
+    confirm_effect(is_confirmed, EFFECT_OF_OFF, printer)?;
     let result: SwitchedGrants = client
         .post("/api/v1/grants", &GrantsSetting { enabled })
         .await?;

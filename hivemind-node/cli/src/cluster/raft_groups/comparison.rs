@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::group_title::title_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::confirm_at_terminal;
+use crate::terminal::input::confirm_effect;
 use crate::terminal::printer::Printer;
 use crate::terminal::progress::ProgressLine;
 
@@ -140,7 +140,7 @@ pub(crate) async fn verify(
             "{found}the voters whose replicas differ from that of {host} set them aside, and \
              take its data"
         );
-        confirm_at_terminal(args.yes, &effect, printer)?;
+        confirm_effect(args.yes, &effect, printer)?;
     }
 
     let before: CopyComparison = client.post(COMPARE_PATH, &body).await?;

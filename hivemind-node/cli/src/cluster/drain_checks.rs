@@ -1,15 +1,16 @@
-//! Says which names a drain leaves without a healthy instance, and what stays drained after a
-//! resume.
+//! Refuses a drain that leaves a name without a healthy instance, and says what stays drained after
+//! a resume.
 //!
-//! These are only warnings, so a failed lookup never changes the exit status.
+//! A partitioned host must still be able to drain, so a failed lookup never changes the exit status.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Status};
 use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::catalog::names::{ServiceNames, is_same_tag};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{ServiceDetails, fetch_all};
@@ -18,6 +19,10 @@ use crate::terminal::printer::Printer;
 
 /// A partitioned host can drain its services, and must not wait long for other hosts.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+/// A script drains a host right after it has resumed another one. This node gets so long to hear of
+/// that.
+const SETTLE_TIME: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The result of a read that the command can do without.
 pub(super) struct Lookup<T>(Result<T, CliError>);
@@ -32,7 +37,7 @@ impl<T> Lookup<T> {
         }))
     }
 
-    /// If the read has failed, says what was not checked. Call it after the change has succeeded.
+    /// If the read has failed, says what was not checked.
     pub(super) fn or_note(self, subject: &str, printer: &Printer) -> Option<T> {
         if let Err(error) = &self.0 {
             let cause = error
@@ -45,85 +50,129 @@ impl<T> Lookup<T> {
     }
 }
 
-/// Like [`warn_of_emptied_names`], for the selected instances on the node's own host.
-pub(crate) async fn warn_of_own_drain(
+/// Fails if the selected instances of a host are the last healthy ones of a service or tag. Without
+/// a name, it is the node's own host.
+pub(crate) async fn refuse_outage(
     client: &ApiClient,
+    host: Option<&str>,
     is_selected: impl Fn(&ListedInstance) -> bool,
     printer: &Printer,
-) {
-    let lookup = Lookup::run(async {
-        let status: Status = client.get("/api/v1/status").await?;
-        Ok((status.name, fetch_all(client, "/api/v1/services").await?))
-    })
-    .await;
-    if let Some((host, list)) = lookup.or_note("whether other instances remain", printer) {
-        let is_drained =
-            |one: &ListedInstance| one.detail.instance.host == host && is_selected(one);
-        warn_of_emptied_names(client, &list, is_drained, printer).await;
+) -> Result<(), CliError> {
+    let deadline = Instant::now() + SETTLE_TIME;
+    loop {
+        let lookup = Lookup::run(Outage::find(client, host, &is_selected)).await;
+        let outage = lookup.or_note("whether other instances remain", printer);
+        let Some(outage) = outage.filter(|outage| !outage.names.is_empty()) else {
+            return Ok(());
+        };
+        if !outage.is_certain {
+            printer.note(&format!("warning: {outage}"));
+            return Ok(());
+        }
+        if !outage.may_end || Instant::now() >= deadline {
+            return Err(CliError::Refused(format!(
+                "nothing was drained, because {outage}; pass --allow-outage to drain anyway"
+            )));
+        }
+        sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Warns of each service and tag that only the drained instances could serve. These are on one
-/// host. The list need not show their drain yet.
-pub(super) async fn warn_of_emptied_names(
-    client: &ApiClient,
-    list: &ServiceDetails,
-    is_drained: impl Fn(&ListedInstance) -> bool,
-    printer: &Printer,
-) {
-    let warn = |name: &str, scope: &str| {
-        let doubt = if list.complete {
-            ""
-        } else {
-            "as far as this node knows, "
-        };
-        printer.note(&format!(
-            "warning: {doubt}{name} has no other healthy instance{scope}, so its clients may fail until you resume it"
-        ));
-    };
-    let (drained, others): (Vec<_>, Vec<_>) = list.services.iter().partition(|one| is_drained(one));
-    let everywhere = emptied_names(&drained, &others);
-    for name in &everywhere {
-        warn(name, "");
-    }
+/// What clients lose with some instances of one host.
+pub(super) struct Outage {
+    host: String,
+    /// The services and tags that only these instances can serve.
+    pub(super) names: BTreeSet<String>,
+    /// Whether the node knows the instances of all hosts.
+    is_certain: bool,
+    /// Whether these services have other instances that could become healthy.
+    may_end: bool,
+}
 
-    // Consul's names do not fall back to another datacenter, which consists of whole sites.
-    let Some(own) = drained.first() else { return };
-    let mut in_site = others.clone();
-    in_site.retain(|other| other.site == own.site);
-    if emptied_names(&drained, &in_site) == everywhere {
-        return;
+impl Outage {
+    pub(super) async fn find(
+        client: &ApiClient,
+        host: Option<&str>,
+        is_selected: impl Fn(&ListedInstance) -> bool,
+    ) -> Result<Outage, CliError> {
+        let host = match host {
+            Some(host) => host.to_owned(),
+            None => client.get::<Status>("/api/v1/status").await?.name,
+        };
+        let list: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+        let (lost, others): (Vec<_>, Vec<_>) = list
+            .services
+            .iter()
+            .partition(|one| one.detail.instance.host == host && is_selected(one));
+        let mut names = emptied_names(&lost, &others);
+        if names.is_empty() {
+            names = emptied_in_datacenter(client, &lost, &others).await?;
+        }
+        let may_end = others.iter().any(|other| {
+            let service = &other.detail.instance.name;
+            !is_healthy(other) && lost.iter().any(|own| own.detail.instance.name == *service)
+        });
+        Ok(Outage {
+            host,
+            names,
+            is_certain: list.complete,
+            may_end,
+        })
     }
-    let lookup = Lookup::run(client.get::<Listeners>("/api/v1/listeners")).await;
-    let listeners = lookup.or_note("the names of Consul's datacenters", printer);
-    let mut servers = listeners.iter().flat_map(|listeners| &listeners.hosts);
-    let Some(server) = servers.find(|server| !server.datacenters.is_empty()) else {
-        return;
+}
+
+impl fmt::Display for Outage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.is_certain {
+            f.write_str("as far as this node knows, ")?;
+        }
+        let names = Vec::from_iter(self.names.iter().map(String::as_str)).join(", and of ");
+        write!(f, "{} has the last healthy instance of {names}", self.host)
+    }
+}
+
+/// Like [`emptied_names`], for Consul's names. These do not fall back to another datacenter, which
+/// consists of whole sites.
+async fn emptied_in_datacenter(
+    client: &ApiClient,
+    drained: &[&ListedInstance],
+    others: &[&ListedInstance],
+) -> Result<BTreeSet<String>, CliError> {
+    let Some(own) = drained.first() else {
+        return Ok(BTreeSet::new());
     };
+    let mut in_site = others.to_vec();
+    in_site.retain(|other| other.site == own.site);
+    if emptied_names(drained, &in_site).is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let listeners: Listeners = client.get("/api/v1/listeners").await?;
+    let mut servers = listeners.hosts.iter();
+    let server = servers.find(|server| !server.datacenters.is_empty());
     let datacenter_of = |one: &ListedInstance| {
-        server
-            .datacenters
-            .get(one.site.as_deref().unwrap_or_default())
+        let site = one.site.as_deref().unwrap_or_default();
+        server?.datacenters.get(site)
     };
     let Some(datacenter) = datacenter_of(own) else {
-        return;
+        return Ok(BTreeSet::new());
     };
-    let mut in_datacenter = others;
+    let mut in_datacenter = others.to_vec();
     // The list does not show the datacenter of an instance outside the cluster.
     in_datacenter.retain(|other| {
         other.detail.instance.member_id.is_none() || datacenter_of(other) == Some(datacenter)
     });
-    for name in emptied_names(&drained, &in_datacenter).difference(&everywhere) {
-        warn(name, &format!(" in Consul's datacenter {datacenter}"));
-    }
+    Ok(emptied_names(drained, &in_datacenter)
+        .iter()
+        .map(|name| format!("{name} in Consul's datacenter {datacenter}"))
+        .collect())
 }
 
 /// The services and tags of `drained` that none of the `others` can serve. A whole service stands
 /// for its tags.
 fn emptied_names(drained: &[&ListedInstance], others: &[&ListedInstance]) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    // A worker has no clients that could fail.
-    for own in drained.iter().filter(|own| !own.worker) {
+    // Neither a worker nor an instance that is out of rotation has clients that could fail.
+    for own in drained.iter().filter(|own| !own.worker && is_healthy(own)) {
         let service = format!("the service `{}`", own.written_name());
         let substitutes: Vec<_> = others
             .iter()
@@ -143,24 +192,28 @@ fn emptied_names(drained: &[&ListedInstance], others: &[&ListedInstance]) -> BTr
     names
 }
 
+fn is_healthy(listed: &ListedInstance) -> bool {
+    let instance = &listed.detail.instance;
+    let passes = matches!(
+        instance.status,
+        ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
+    ) && !listed.lost_listener;
+    listed.kept || (passes && instance.state != MemberState::Restarting)
+}
+
 /// Whether `other` can serve the clients that find `own` by the name of its service.
 fn can_replace(other: &ListedInstance, own: &ListedInstance) -> bool {
     let instance = &other.detail.instance;
     if instance.name != own.detail.instance.name {
         return false;
     }
-    let passes = matches!(
-        instance.status,
-        ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
-    ) && !other.lost_listener;
-    let is_healthy = other.kept || (passes && instance.state != MemberState::Restarting);
     let is_on_same_ship = !other.withheld_addresses.is_empty() && other.site == own.site;
     let is_reachable =
         !instance.addresses.is_empty() || other.host_name.is_some() || is_on_same_ship;
     // In DNS, `my_db` finds only the instances that are spelled so.
     let spellings =
         |one: &ListedInstance| ServiceNames::new(one.written_name(), &[]).with_addresses;
-    is_healthy && is_reachable && spellings(other).is_superset(&spellings(own))
+    is_healthy(other) && is_reachable && spellings(other).is_superset(&spellings(own))
 }
 
 /// One line for each instance of a resumed host that has a drain of its own. `None` if that is
@@ -247,6 +300,14 @@ mod tests {
                 .filter_map(|name| name.split('`').nth(1))
                 .collect();
             assert_eq!(quoted, emptied.as_slice(), "{other}");
+        }
+    }
+
+    #[test]
+    fn the_drain_of_an_instance_that_is_out_of_rotation_empties_nothing() {
+        for status in ["failing", "draining", "maintenance"] {
+            let own = primary_with(&json!({ "status": status }));
+            assert!(emptied_names(&[&own], &[]).is_empty(), "{status}");
         }
     }
 }
