@@ -399,7 +399,8 @@ fn hosts_take_turns_and_a_failure_stops_the_run() {
 #[test]
 fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
     let mut region = TestRegion(Region::new(), NOW);
-    let spec = RunSpec::program(["true"]);
+    let mut spec = RunSpec::program(["true"]);
+    spec.timeout_ms = 3_600_000;
     let first = region.send(1, spec.clone());
     let second = region.send(2, spec.clone());
     region.report(first, "web1", done(0));

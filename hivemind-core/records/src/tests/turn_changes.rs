@@ -53,12 +53,14 @@ impl Fleet {
 
     fn send(&mut self, rollout: Rollout) -> RunId {
         self.sent += 1;
+        let mut spec = RunSpec::program(["true"]).with_rollout(rollout);
+        spec.timeout_ms = 3_600_000;
         let run = RunRequest {
             cluster: ClusterId(7),
             nonce: self.sent,
             created: Timestamp(1),
             targets: Digest256::default(),
-            spec: RunSpec::program(["true"]).with_rollout(rollout),
+            spec,
         };
         let command = RunCommand::Send {
             run: Arc::new(run.sign(&FakeKeys::of(1))),

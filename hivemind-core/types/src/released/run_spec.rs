@@ -191,9 +191,17 @@ mod tests {
     use crate::wire::codec;
     use crate::wire::run::RunSpecError;
 
+    /// The command of the released samples.
+    fn sample() -> RunSpec {
+        RunSpec {
+            timeout_ms: 3_600_000,
+            ..RunSpec::program(["true"])
+        }
+    }
+
     #[test]
     fn the_encoding_of_a_rollout_is_a_command_that_older_versions_refuse() {
-        let spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
+        let spec = sample().with_rollout(Rollout::new("web"));
         let bytes = codec::encode(&spec);
         assert_eq!(codec::decode::<RunSpec, 1024>(&bytes).unwrap(), spec);
         let environment = vec![(
@@ -228,7 +236,7 @@ mod tests {
             ("reboot", Rollout::reboot(), REBOOT),
             ("ordered", ordered, REBOOT),
         ] {
-            let mut spec = RunSpec::program(["true"]).with_rollout(rollout);
+            let mut spec = sample().with_rollout(rollout);
             spec.keeps_output = true;
             let bytes = codec::encode(&spec);
             assert_eq!(codec::decode::<RunSpec, 4096>(&bytes).unwrap(), spec);
@@ -240,7 +248,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_a_watch_time_and_of_turns_per_instance_fits_the_other_options() {
-        let mut spec = RunSpec::program(["true"]).with_rollout(Rollout {
+        let mut spec = sample().with_rollout(Rollout {
             replaces: true,
             watch_ms: 0,
             is_per_instance: true,
@@ -256,7 +264,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_a_file_has_its_hash_and_fits_the_other_options() {
-        let mut spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
+        let mut spec = sample().with_rollout(Rollout::new("web"));
         spec.file =
             Some(RunFile::new(7, "a b.deb", RunFile::MAX_BYTES, Digest256([0xa1; 32])).unwrap());
         spec.keeps_output = true;

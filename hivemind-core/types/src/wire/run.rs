@@ -91,9 +91,10 @@ pub struct RunSpec {
     pub folder: Option<String>,
     /// Only for [`SHELL_COMMAND`]: additional environment variables.
     pub environment: Vec<(String, String)>,
-    /// The command is stopped if it takes longer, in milliseconds. Default: one hour.
+    /// The command is stopped if it takes longer, in milliseconds. Default: [`MAX_DURATION`].
     pub timeout_ms: u64,
-    /// The command is stopped if it prints more, in bytes. Default: 16 MiB.
+    /// The size of the output that a target stores, in bytes. Of a longer one, it keeps the
+    /// beginning and the end, and the command goes on. Default: 16 MiB.
     pub max_output: u64,
     /// Only for [`SHELL_COMMAND`]: the memory that each process can allocate, in bytes. `None`: no
     /// limit.
@@ -171,7 +172,7 @@ impl RunSpec {
             user: None,
             folder: None,
             environment: Vec::new(),
-            timeout_ms: 3_600_000,
+            timeout_ms: MAX_DURATION.as_secs() * 1_000,
             max_output: 16 << 20,
             max_memory: None,
             max_file_size: None,
@@ -394,7 +395,7 @@ impl TargetState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum End {
     /// The command ended with this exit status. After a signal, that is 128 plus its number. After
-    /// the timeout or too much output, it is 124.
+    /// the timeout, it is 124.
     Done(i32),
     /// The target did not start the command.
     Refused,
@@ -455,7 +456,7 @@ impl TargetResult {
 /// Describes the output of a command, which stays on its host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputSummary {
-    /// The length of the output.
+    /// The length of the stored output.
     pub bytes: u64,
     /// Its SHA-256 hash.
     pub hash: Digest256,

@@ -35,7 +35,8 @@ pub(super) async fn read_output(
     };
     let output: RunOutput = match client.get(&path(offset)).await {
         Err(CliError::NoAnswer(_) | CliError::Refused(_)) if is_kept => {
-            let end: RunOutput = client.get(&path(MAX_OUTPUT_BYTES)).await?;
+            // No output is this long, even with the line that marks a truncation.
+            let end: RunOutput = client.get(&path(2 * MAX_OUTPUT_BYTES)).await?;
             offset = offset.max(end.total.saturating_sub(KEPT_OUTPUT_BYTES));
             client.get(&path(offset)).await?
         }

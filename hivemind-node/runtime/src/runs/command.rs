@@ -397,12 +397,10 @@ async fn call_handler(
         loop {
             tokio::select! {
                 biased;
-                Some(chunk) = chunks.recv() => if output.send(chunk).await.is_err() {
-                    return ProcessEnd::OutputLimitExceeded;
-                },
+                // The writer ends early only if it panics, which the result reports.
+                Some(chunk) = chunks.recv() => drop(output.send(chunk).await),
                 status = task.join_next() => {
                     if let Ok(last) = chunks.try_recv() {
-                        // The writer itself notices the limit.
                         let _ = output.send(last).await;
                     }
                     return ProcessEnd::Exited(status.and_then(Result::ok).unwrap_or(PANIC_STATUS));
@@ -477,9 +475,9 @@ fn process_of(
             .map(|(name, value)| (name.into(), value.into())),
     );
     let limit = |limit: Option<u64>| limit.unwrap_or(u64::MAX);
-    let output = usize::try_from(spec.max_output).unwrap_or(usize::MAX);
     let limits = Limits {
-        output,
+        // The store truncates it.
+        output: usize::MAX,
         memory: limit(spec.max_memory),
         processes: limit(spec.max_processes),
         file_size: limit(spec.max_file_size),
@@ -537,14 +535,10 @@ fn result_of(
 ) -> TargetResult {
     let Printed {
         mut summary,
-        is_cut,
+        left_out,
         error,
     } = printed;
-    let (end, reason) = match if is_cut {
-        ProcessEnd::OutputLimitExceeded
-    } else {
-        end
-    } {
+    let (end, reason) = match end {
         ProcessEnd::Exited(status) => (End::Done(status), None),
         ProcessEnd::Signaled(signal) if signal == Signal::XFSZ.as_raw() => (
             End::Done(128 + signal),
@@ -563,10 +557,7 @@ fn result_of(
         }
         ProcessEnd::OutputLimitExceeded => (
             End::Done(LIMIT_STATUS),
-            Some(format!(
-                "stopped after {} bytes of output; --max-output allows more",
-                spec.max_output
-            )),
+            Some("stopped because the host cannot take its output".to_owned()),
         ),
         ProcessEnd::Stopped => (End::Cancelled, None),
     };
@@ -581,11 +572,14 @@ fn result_of(
         };
         format!("killed what it left running: {name}{others}; start such jobs with `setsid`")
     });
+    let truncation = (left_out > 0)
+        .then(|| format!("{left_out} bytes of output are left out; --max-output keeps more"));
     let reasons: Vec<String> = reason
         .into_iter()
         .chain(killed)
         .chain(error.map(|error| format!("the host could not store all output: {error}")))
         .chain(remarks)
+        .chain(truncation)
         .collect();
     TargetResult {
         output: Some(summary),

@@ -1,6 +1,9 @@
 //! Keeps the output of the last commands of this host, one file for each.
+//!
+//! A file only grows, so that its offsets stay valid for those who follow it. Near the limit, the
+//! newest bytes wait in memory until the command has ended, and push the older ones out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
@@ -16,6 +19,12 @@ use tokio::sync::mpsc;
 const MAX_FILES: usize = 256;
 /// The maximum size of these files in bytes.
 const MAX_BYTES: u64 = 256 << 20;
+/// The part of the limit that is reserved for the end of the output, in bytes, unless that is more
+/// than half of it.
+const MAX_END_BYTES: u64 = 1 << 20;
+/// Takes the place of the output that is left out.
+const GAP: &[u8] =
+    b"\n[hivemind: the output is truncated here; its end follows when the command ends]\n";
 
 /// A directory with output. All functions block.
 #[derive(Clone, Debug)]
@@ -27,10 +36,34 @@ pub(super) struct OutputStore {
 /// What a command has printed.
 pub(super) struct Printed {
     pub(super) summary: OutputSummary,
-    /// Whether it printed more than the limit.
-    pub(super) is_cut: bool,
+    /// The number of bytes beyond the limit, which are not stored.
+    pub(super) left_out: u64,
     /// Why the file is incomplete.
     pub(super) error: Option<io::Error>,
+}
+
+/// The file of a command. It also counts the bytes that a full disk has refused.
+struct OutputFile<'a> {
+    file: io::Result<File>,
+    budget: &'a DiskBudget,
+    hasher: Hasher,
+    bytes: u64,
+}
+
+impl OutputFile<'_> {
+    fn write(&mut self, part: &[u8]) {
+        if let Ok(file) = &mut self.file
+            && !part.is_empty()
+            && let Err(error) = self
+                .budget
+                .check_growth(DiskUse::RunOutput, self.bytes, part.len() as u64)
+                .and_then(|()| file.write_all(part))
+        {
+            self.file = Err(error);
+        }
+        self.hasher.update(part);
+        self.bytes += part.len() as u64;
+    }
 }
 
 impl OutputStore {
@@ -42,8 +75,8 @@ impl OutputStore {
         self.folder.join(format!("{nonce:032x}"))
     }
 
-    /// Writes the output of a command until the channel is closed, or has brought more than `limit`
-    /// bytes. A full disk does not stop it.
+    /// Writes the output of a command until the channel is closed. Of more than `limit` bytes, it
+    /// leaves out the middle. A full disk does not stop it.
     pub(super) fn write(
         &self,
         nonce: u128,
@@ -62,48 +95,66 @@ impl OutputStore {
         mut chunks: mpsc::Receiver<Vec<u8>>,
         limit: u64,
     ) -> Printed {
+        let max_end = MAX_END_BYTES.min(limit / 2);
+        let max_beginning = limit - max_end;
+        let mut file = self.open(nonce);
+        // The former process has lost the end that it had in memory.
+        if file.bytes > 0 && file.bytes >= max_beginning {
+            file.write(GAP);
+        }
+        let mut end = VecDeque::new();
+        let mut left_out = 0;
+        let mut excerpt = Vec::new();
+        while let Some(chunk) = chunks.blocking_recv() {
+            let free = max_beginning.saturating_sub(file.bytes);
+            let (beginning, rest) = chunk.split_at(free.min(chunk.len() as u64) as usize);
+            file.write(beginning);
+            end.extend(rest);
+            let excess = end.len().saturating_sub(max_end as usize);
+            if excess > 0 && left_out == 0 {
+                file.write(GAP);
+            }
+            end.drain(..excess);
+            left_out += excess as u64;
+            excerpt.extend_from_slice(&chunk[chunk.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
+            excerpt.drain(..excerpt.len().saturating_sub(MAX_EXCERPT_BYTES));
+        }
+        file.write(end.make_contiguous());
+        Printed {
+            summary: OutputSummary {
+                bytes: file.bytes,
+                hash: file.hasher.digest(),
+                excerpt: excerpt.into(),
+            },
+            left_out,
+            error: file.file.err(),
+        }
+    }
+
+    /// Opens a file for appending, and hashes what it has.
+    fn open(&self, nonce: u128) -> OutputFile<'_> {
         let mut hasher = Hasher::default();
         let mut bytes = 0;
         let mut open = || -> io::Result<File> {
             fs::create_dir_all(&self.folder)?;
-            let file = OpenOptions::new()
+            let mut file = OpenOptions::new()
                 .read(true)
                 .append(true)
                 .create(true)
                 .mode(0o600)
                 .open(self.path(nonce))?;
-            let mut former = (&file).take(limit);
             let mut buffer = [0; 8 << 10];
-            while let length @ 1.. = former.read(&mut buffer)? {
+            while let length @ 1.. = file.read(&mut buffer)? {
                 hasher.update(&buffer[..length]);
                 bytes += length as u64;
             }
             Ok(file)
         };
-        let mut file = open();
-        let mut excerpt = Vec::new();
-        let mut is_cut = false;
-        while !is_cut && let Some(mut chunk) = chunks.blocking_recv() {
-            is_cut = chunk.len() as u64 > limit - bytes;
-            chunk.truncate((limit - bytes) as usize);
-            file = file.and_then(|mut file| {
-                self.budget
-                    .check_growth(DiskUse::RunOutput, bytes, chunk.len() as u64)?;
-                file.write_all(&chunk).map(|()| file)
-            });
-            hasher.update(&chunk);
-            bytes += chunk.len() as u64;
-            excerpt.extend_from_slice(&chunk[chunk.len().saturating_sub(MAX_EXCERPT_BYTES)..]);
-            excerpt.drain(..excerpt.len().saturating_sub(MAX_EXCERPT_BYTES));
-        }
-        Printed {
-            summary: OutputSummary {
-                bytes,
-                hash: hasher.digest(),
-                excerpt: excerpt.into(),
-            },
-            is_cut,
-            error: file.err(),
+        OutputFile {
+            file: open(),
+            budget: &self.budget,
+            hasher,
+            bytes,
         }
     }
 
@@ -187,31 +238,38 @@ mod tests {
     }
 
     #[test]
-    fn output_ends_at_its_limit_and_is_summarized_although_the_disk_fails() {
+    fn only_output_beyond_the_limit_loses_its_middle() {
         let folder = tempfile::tempdir().unwrap();
         let store = OutputStore::new(folder.path().join("output"), DiskBudget::default());
-        let printed = write(&store, 1, &[&[b'a'; 300], b"bcd"], 302);
-        assert!(printed.is_cut && printed.error.is_none());
-        assert!(
-            printed.summary.excerpt.len() == MAX_EXCERPT_BYTES
-                && printed.summary.excerpt.ends_with(b"abc")
-        );
-        assert_eq!(
-            store.read(1, 299).unwrap(),
-            OutputChunk {
-                bytes: "abc".into(),
-                total: 302
-            }
-        );
+        let chunks: [&[u8]; 3] = [b"abc", b"defgh", b"ij"];
+        for (limit, left_out, stored) in [
+            (10, 0, b"abcdefghij".to_vec()),
+            (9, 1, [b"abcde", GAP, b"ghij"].concat()),
+            (2, 8, [b"a", GAP, b"j"].concat()),
+            (0, 10, GAP.to_vec()),
+        ] {
+            let printed = write(&store, 1, &chunks, limit);
+            assert_eq!(store.read(1, 0).unwrap().bytes, stored);
+            assert_eq!(
+                (printed.left_out, printed.summary.bytes),
+                (left_out, stored.len() as u64)
+            );
+            assert_eq!(printed.summary.hash, hivemind_core::keys::hash(&[&stored]));
+        }
         assert_eq!(store.read(1, u64::MAX).unwrap().bytes, "");
-        let failed = write(
-            &OutputStore::new("/dev/null/output".into(), DiskBudget::default()),
-            1,
-            &[&[b'a'; 300], b"bc"],
-            302,
-        );
-        assert!(failed.error.is_some() && !failed.is_cut);
-        assert_eq!(failed.summary, printed.summary);
+    }
+
+    #[test]
+    fn output_is_summarized_although_the_disk_fails() {
+        let folder = tempfile::tempdir().unwrap();
+        let [stored, failed] = [folder.path().into(), "/dev/null/output".into()].map(|folder| {
+            let store = OutputStore::new(folder, DiskBudget::default());
+            write(&store, 1, &[&[b'a'; 300], b"bc"], 302)
+        });
+        assert!(stored.error.is_none() && failed.error.is_some());
+        assert_eq!(failed.summary, stored.summary);
+        let excerpt = &failed.summary.excerpt;
+        assert!(excerpt.len() == MAX_EXCERPT_BYTES && excerpt.ends_with(b"abc"));
     }
 
     #[test]
