@@ -443,8 +443,55 @@ fn a_reboot_protects_votes_and_tags_and_never_waits_for_an_absent_host() {
     assert_fails(
         &cluster.run("--reboot --on db2", "true"),
         1,
-        "does not allow",
+        "--allow-unchecked",
     );
+    let reboot = || cluster.run("--reboot --on db2 --allow-unchecked", "true");
+    assert_fails(&reboot(), 1, "does not allow");
     two.stop();
-    assert_fails(&cluster.run("--reboot --on db2", "true"), 1, "db2: expired");
+    assert_fails(&reboot(), 1, "db2: expired");
+}
+
+#[test]
+fn a_rollout_leaves_no_tag_without_an_instance_unless_that_is_allowed() {
+    let cluster = Cluster::new();
+    let hosts = ["web1", "web2"].map(|name| cluster.start(name));
+    for ((host, _), tag) in hosts.iter().zip(["primary", "v1"]) {
+        let port = free_port().to_string();
+        let options = ["--port", &port, "--address", "192.0.2.1", "--tag", tag];
+        host.hivemind(
+            &[
+                &["service", "create", "web"],
+                &options[..],
+                &["--", "/bin/true"],
+            ]
+            .concat(),
+        )
+        .success();
+    }
+    wait_for_statuses(&cluster, "passing passing");
+    for name in ["web1", "web2"] {
+        cluster
+            .voter
+            .poll(&["runs", "hosts", name], |host: &Value| {
+                host["services"][0] == "web"
+            });
+    }
+    let last = "last healthy instance of web with the tag primary";
+    let refused = roll_out(&cluster, "", "good");
+    assert_fails(&refused, 1, last);
+    assert_fails(&refused, 1, "nothing was run");
+
+    // This credential cannot list the services, so the hosts decide.
+    let grant = ["--grant", "write global/runs"];
+    let deployer = crate::sessions::credential(&cluster.voter, "deployer", &grant);
+    assert_fails(
+        &roll_out(&cluster, &format!("--on web1 {deployer}"), "good"),
+        1,
+        last,
+    );
+    roll_out(&cluster, &format!("--on web2 {deployer}"), "good").success();
+    assert_eq!(take_touched(&cluster), "web2");
+
+    let allowed = roll_out(&cluster, "--on web1 --allow-outage", "good").success();
+    assert!(allowed.contains("drained web:"), "{allowed}");
 }

@@ -1,6 +1,7 @@
 //! `hivemind run` and `hivemind runs` with real daemons and real processes.
 
 use std::fs;
+use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
@@ -11,8 +12,6 @@ use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, Time
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::Value;
-
-use crate::terminal::Terminal;
 
 /// The voter `eu1`, which allows nothing, and hosts that allow the key of the operator.
 pub(crate) struct Cluster {
@@ -153,7 +152,7 @@ pub(crate) fn assert_fails(output: &CommandOutput, status: i32, message: &str) {
 }
 
 #[test]
-fn a_run_prints_the_output_of_each_host_and_every_node_knows_its_result() {
+fn a_run_prints_the_output_of_each_host_and_a_host_with_the_grant_knows_its_result() {
     let cluster = Cluster::new();
     let (web1, _one) = cluster.start("web1");
     let (_web2, _two) = cluster.start("web2");
@@ -186,6 +185,11 @@ fn a_run_prints_the_output_of_each_host_and_every_node_knows_its_result() {
             .success(),
         "it's \"one\"\nargument b\x1b"
     );
+    assert_fails(&web1.hivemind(&["runs"]), 1, "read global/runs");
+    cluster
+        .voter
+        .hivemind(&["member", "set", "web1", "--grant", "read global/runs"])
+        .success();
     assert!(
         web1.hivemind(&["runs", "--filter", "web2.command.>"])
             .success()
@@ -205,7 +209,7 @@ fn a_run_prints_the_output_of_each_host_and_every_node_knows_its_result() {
         "{audit}"
     );
 
-    // A host may read the states, but may neither send runs nor read their output.
+    // This host may read the states, but may neither send runs nor read their output.
     assert_fails(
         &cluster.run_at(&web1, "--on web2", &["true"]),
         1,
@@ -307,12 +311,27 @@ fn wrong_targets_commands_and_keys_are_explained() {
 }
 
 #[test]
+fn a_command_goes_on_beyond_the_limit_of_its_output_whose_end_is_kept() {
+    let cluster = Cluster::new();
+    let _web1 = cluster.start("web1");
+    let run = cluster.run("--on web1 --max-output 4KiB", "seq 100000; echo last");
+    assert_fails(&run, 0, "--max-output keeps more");
+    let id = run.stderr.split(' ').nth(1).unwrap();
+    let kept = cluster
+        .voter
+        .hivemind(&["runs", "logs", id, "web1"])
+        .success();
+    assert!(
+        kept.starts_with("1\n2\n") && kept.ends_with("\n100000\nlast\n"),
+        "{kept}"
+    );
+    assert!(kept.contains("truncated") && kept.len() < 4_200, "{kept}");
+}
+
+#[test]
 fn a_command_is_stopped_at_its_limits_and_when_it_is_cancelled() {
     let cluster = Cluster::new();
     let (_web1, _daemon) = cluster.start("web1");
-    let endless = cluster.run("--on web1 --max-output 4KiB", "yes");
-    assert_fails(&endless, 1, "exit status 124: stopped after 4096 bytes");
-    assert_eq!(endless.stdout.lines().count(), 2048);
     assert_fails(
         &cluster.run("--on web1 --timeout 100ms", "sleep 600"),
         1,
@@ -620,52 +639,58 @@ fn input_up_to_the_limit_reaches_the_program_unchanged() {
 }
 
 #[test]
-fn input_that_is_not_sent_gets_a_warning_or_a_question_and_stays_unread() {
+fn input_that_would_be_lost_is_refused_but_an_empty_or_silent_one_is_not() {
     let cluster = Cluster::new();
     let _web1 = cluster.start("web1");
+    let run = |script: &str| CommandOutput::new(&cluster.shell(script).timed_output().unwrap());
     fs::write(cluster.voter.path("lines"), "a\nb\n").unwrap();
-    let output = CommandOutput::new(&cluster.shell("$RUN -- cat < lines").timed_output().unwrap());
-    assert_fails(&output, 0, "--stdin");
-    assert!(!cluster.run("--on web1", "true").stderr.contains("--stdin"));
-
-    // Loops continue without a prompt, also on a terminal.
-    let each_line = "while read line; do $RUN -- echo $line; done";
+    fs::write(cluster.voter.path("empty"), "").unwrap();
     for script in [
-        format!("{each_line} < lines"),
-        format!("cat lines | {each_line}"),
+        "$RUN -- tee $PWD/lines < lines",
+        "cat lines | timeout --foreground 60 $RUN -- tee $PWD/lines",
+        "cat lines | { $RUN -- tee $PWD/lines; exit; }",
+        "{ sleep 1; echo late; } | $RUN -- tee $PWD/lines",
     ] {
-        let mut terminal = Terminal::new();
-        terminal.type_text("no\nno\n");
-        let output = CommandOutput::new(
-            &cluster
-                .shell(&script)
-                .stderr(terminal.stdio())
-                .timed_output()
-                .unwrap(),
-        );
-        assert_eq!(output.success(), "web1 | a\nweb1 | b\n");
+        assert_fails(&run(script), 2, "--no-stdin");
     }
     for script in [
-        "$RUN -- echo ran < lines",
-        "cat lines | timeout --foreground 60 $RUN -- echo ran",
+        "while read line; do $RUN -- echo $line; done < lines",
+        "cat lines | while read line; do $RUN --no-stdin -- echo $line; done",
+        "$RUN -- echo a < empty; true | $RUN -- echo b",
+        "echo 'echo a; echo b' > script; $RUN --script /dev/stdin < script",
     ] {
-        for (answer, status, printed) in [("no\n", 1, ""), ("yes\n", 0, "web1 | ran\n")] {
-            let mut terminal = Terminal::new();
-            terminal.type_text(answer);
-            let output = CommandOutput::new(
-                &cluster
-                    .shell(script)
-                    .stderr(terminal.stdio())
-                    .timed_output()
-                    .unwrap(),
-            );
-            assert_eq!(
-                (output.status, output.stdout.as_str()),
-                (status, printed),
-                "{script}"
-            );
-            assert!(terminal.read_to_end().contains("type `yes`"));
-        }
+        assert_eq!(run(script).success(), "web1 | a\nweb1 | b\n", "{script}");
+    }
+
+    // Like SSH, this test keeps a pipe open.
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    let with_pipe = |script: &str| {
+        let mut shell = cluster.shell(script);
+        shell.stdin(reader.try_clone().unwrap());
+        Process::with_lines(&mut shell)
+    };
+    let (silent, _lines, _notes) = with_pipe("exec $RUN -- true");
+    assert_eq!(silent.wait(), Some(0));
+    let (late, mut lines, _notes) =
+        with_pipe(&format!("exec $RUN -- sh -c '{}'", cluster.gated_script()));
+    lines.next().unwrap().unwrap();
+    writer.write_all(b"late").unwrap();
+    fs::write(cluster.voter.path("go"), "").unwrap();
+    assert_eq!(late.wait(), Some(1));
+}
+
+/// The voter allows no command, so even a faulty product cannot reboot this machine.
+#[test]
+fn a_command_that_reboots_or_needs_a_shell_runs_only_with_its_flag() {
+    let cluster = Cluster::new();
+    for (options, command, flag) in [
+        ("--on eu1", &["systemctl", "reboot"][..], "--allow-outage"),
+        ("--on eu1 --reboot", &["reboot"], "--allow-outage"),
+        ("--on eu1", &["true", "&&", "true"], "--literal"),
+    ] {
+        assert_fails(&cluster.run_at(&cluster.voter, options, command), 2, flag);
+        let confirmed = cluster.run_at(&cluster.voter, &format!("{options} {flag}"), command);
+        assert_fails(&confirmed, 1, "eu1: refused");
     }
 }
 

@@ -44,12 +44,20 @@ pub(super) fn of_script(file: &Path, arguments: &[String]) -> Result<Vec<String>
         .collect())
 }
 
-/// An argument that only a shell would understand. `;` is missing, because `find -exec` needs it.
-pub(super) fn shell_operator(command: &[String]) -> Option<&String> {
-    const OPERATORS: [&str; 7] = ["&&", "||", "|", ">", ">>", "<", "2>&1"];
+/// An argument after which a shell would start another command. `;` is missing, because
+/// `find -exec` needs it.
+pub(super) fn separator(command: &[String]) -> Option<&String> {
     command
         .iter()
-        .find(|word| OPERATORS.contains(&word.as_str()))
+        .find(|word| ["&&", "||"].contains(&word.as_str()))
+}
+
+/// An argument that a shell would take for a pipe or a redirection. Programs such as `cut` and
+/// `grep` have their own use for these.
+pub(super) fn redirection(command: &[String]) -> Option<&String> {
+    command
+        .iter()
+        .find(|word| ["|", ">", ">>", "<", "2>&1"].contains(&word.as_str()))
 }
 
 /// The name and the arguments of the script, if a command runs one.

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use hivemind_api::model::{ServiceStatus, Status, VoterCopyState, VoterReport};
 use hivemind_core::ids::NodeName;
 
-use super::rollout::{last_instances, list};
+use super::rollout::{Outage, RolloutArgs, last_instances, list};
 use super::run_state::name_list;
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_services_with_down;
@@ -17,36 +17,36 @@ use crate::terminal::printer::Printer;
 pub(super) async fn check(
     client: &ApiClient,
     targets: &[String],
-    allows_outage: bool,
+    args: &RolloutArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let is_target = |host: &String| targets.binary_search(host).is_ok();
     let mut outages = Vec::new();
+    let mut unchecked = None;
     if let Some(page) = unless_denied(fetch_services_with_down(client, None).await)? {
-        outages = last_instances(&page.services, targets, ServiceStatus::Maintenance);
-        let warnings = [
-            (
-                ServiceStatus::Unchecked,
-                "have no health check, so they get clients as soon as their host has booted",
-            ),
-            (
-                ServiceStatus::Failing,
-                "are failing, and stop the run unless they pass after the boot",
-            ),
-            (
-                ServiceStatus::Warning,
-                "have a warning, and stop the run unless they pass after the boot",
-            ),
-        ];
-        for (status, warning) in warnings {
-            let concerned = page.services.iter().filter(|listed| {
+        outages = last_instances(
+            &page.services,
+            targets,
+            ServiceStatus::Maintenance,
+            |listed| Outage::WithHost(&listed.detail.instance.host),
+        );
+        let with_status = |status| {
+            list(page.services.iter().filter(|listed| {
                 let instance = &listed.detail.instance;
                 instance.status == status
                     && is_target(&instance.host)
                     && listed.down_since_ms.is_none()
-            });
-            if let Some(names) = list(concerned) {
-                printer.note(&format!("warning: these instances {warning}: {names}"));
+            }))
+        };
+        unchecked = with_status(ServiceStatus::Unchecked);
+        for (status, state) in [
+            (ServiceStatus::Failing, "are failing"),
+            (ServiceStatus::Warning, "have a warning"),
+        ] {
+            if let Some(names) = with_status(status) {
+                printer.note(&format!(
+                    "these instances {state}, and stop the run unless they pass after the boot: {names}"
+                ));
             }
         }
     }
@@ -54,18 +54,25 @@ pub(super) async fn check(
         Some(report) => outages.extend(needed_votes(&report, targets)),
         None => printer.note("this credential cannot list the voters, so each host checks for outages only in its turn"),
     }
-    if outages.is_empty() {
-        return Ok(());
-    }
-    let outages = name_list(outages.iter().map(String::as_str));
-    if allows_outage {
+    if !outages.is_empty() {
+        let outages = name_list(outages.iter().map(String::as_str));
+        if !args.allow_outage {
+            return Err(CliError::Refused(format!(
+                "nothing was rebooted, because {outages}; let another host take over, select the \
+                 other hosts with --on, or pass --allow-outage"
+            )));
+        }
         printer.note(&format!("warning: {outages}"));
-        return Ok(());
     }
-    Err(CliError::Refused(format!(
-        "nothing was rebooted, because {outages}; let another host take over, select the other \
-         hosts with --on, or pass --allow-outage"
-    )))
+    match unchecked {
+        Some(names) if !args.allow_unchecked && !args.allow_outage => {
+            Err(CliError::Refused(format!(
+                "nothing was rebooted, because the run cannot tell whether these instances work \
+             again: {names}; add `check` to their services, or pass --allow-unchecked"
+            )))
+        }
+        Some(_) | None => Ok(()),
+    }
 }
 
 /// Describes the targets without which a Raft group has no quorum.
@@ -116,7 +123,10 @@ pub(super) fn is_reboot_command(command: &[String]) -> bool {
         .filter_map(|word| word.rsplit('/').next())
         .collect();
     let has_pair = |pair: [&str; 2]| words.windows(2).any(|found| found == pair);
-    words == ["reboot"]
+    matches!(
+        words[..],
+        ["reboot", ..] | ["sh" | "bash", "-c", "reboot", ..]
+    ) || has_pair(["sudo", "reboot"])
         || has_pair(["", "reboot"])
         || has_pair(["systemctl", "reboot"])
         || has_pair(["shutdown", "-r"])
@@ -141,6 +151,9 @@ mod tests {
             ("systemctl reboot", true),
             ("apt-get upgrade && reboot", true),
             ("shutdown -r now", true),
+            ("sh -c reboot", true),
+            ("sudo reboot -f", true),
+            ("grep -c reboot log", false),
             ("last reboot", false),
             ("cat /run/reboot-required", false),
         ];

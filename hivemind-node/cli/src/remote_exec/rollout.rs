@@ -61,9 +61,18 @@ pub struct RolloutArgs {
     /// The last instance must then keep working under its clients for this time. Default: 5s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", conflicts_with = "reboot", help_heading = "Rollout")]
     pub watch_time: Option<Duration>,
-    /// Also restart the last healthy instance or reboot a needed voter, and do not wait for a proxy
-    /// that loads no changes
-    #[arg(long, requires = "turns", help_heading = "Rollout")]
+    /// Also reboot hosts whose instances have no health check. These get clients as soon as their
+    /// host has booted
+    #[arg(
+        long,
+        requires = "reboot",
+        conflicts_with = "rollout",
+        help_heading = "Rollout"
+    )]
+    pub allow_unchecked: bool,
+    /// Also restart the last healthy instance of a service or tag, reboot a needed voter, or run a
+    /// command that reboots. Do not wait for a proxy that loads no changes
+    #[arg(long, help_heading = "Rollout")]
     pub allow_outage: bool,
 }
 
@@ -139,20 +148,8 @@ impl Instances {
         Ok(Instances(instances))
     }
 
-    /// Warns if a turn will empty a tag. The hosts protect only the service as a whole.
-    pub(super) fn warn_about_tags(&self, targets: &[String], printer: &Printer) {
-        let hosts = hosts_of(self.0.iter().filter(is_healthy));
-        let last = last_instances(&self.0, targets, ServiceStatus::Draining);
-        if hosts.len() > 1 && !last.is_empty() {
-            let last = name_list(last.iter().map(String::as_str));
-            printer.note(&format!(
-                "warning: {last}; clients of that tag get no instance during the turn"
-            ));
-        }
-    }
-
-    /// Refuses a rollout to these hosts that would stop halfway, or take all instances at once.
-    /// `targets` is sorted.
+    /// Refuses a rollout to these hosts that would stop halfway, take all instances at once, or
+    /// leave a tag without one. `targets` is sorted.
     pub(super) fn check(
         &self,
         targets: &[String],
@@ -190,6 +187,29 @@ impl Instances {
                 "this would drain all {count} healthy hosts together; lower --at-once, or pass --allow-outage"
             )));
         }
+        if !args.allow_outage && hosts.len() > 1 {
+            self.check_tags(targets, args)?;
+        }
+        Ok(())
+    }
+
+    fn check_tags(&self, targets: &[String], args: &RolloutArgs) -> Result<(), CliError> {
+        let last = last_instances(&self.0, targets, ServiceStatus::Draining, |listed| {
+            let instance = &listed.detail.instance;
+            if listed.worker || is_only_in_registry(listed) {
+                Outage::Never
+            } else if args.per_instance {
+                Outage::WithInstance(&instance.host, instance.port)
+            } else {
+                Outage::WithHost(&instance.host)
+            }
+        });
+        if !last.is_empty() {
+            let last = name_list(last.iter().map(String::as_str));
+            return Err(CliError::Refused(format!(
+                "nothing was run, because {last}; let another host take over, select the other hosts with --on, or pass --allow-outage"
+            )));
+        }
         Ok(())
     }
 }
@@ -215,15 +235,25 @@ fn is_repairable(listed: &ListedInstance, own_drain: ServiceStatus) -> bool {
     listed.down_since_ms.is_none() && (is_broken || is_left_drained)
 }
 
-/// Describes each service and tag whose healthy instances are all on one of the sorted `targets`,
-/// unless another target can [repair](is_repairable) one first.
-pub(super) fn last_instances(
-    instances: &[ListedInstance],
+/// When a run takes an instance out of rotation, if its host is a target.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outage<'a> {
+    Never,
+    WithHost(&'a String),
+    /// Alone. The number is its port.
+    WithInstance(&'a String, u16),
+}
+
+/// Describes each service and tag whose healthy instances all have the same outage, on one of the
+/// sorted `targets`, unless another target can [repair](is_repairable) one first.
+pub(super) fn last_instances<'a>(
+    instances: &'a [ListedInstance],
     targets: &[String],
     own_drain: ServiceStatus,
+    outage_of: impl Fn(&'a ListedInstance) -> Outage<'a>,
 ) -> Vec<String> {
     let is_target = |host: &String| targets.binary_search(host).is_ok();
-    let mut hosts: BTreeMap<(&str, Option<String>), BTreeSet<&String>> = BTreeMap::new();
+    let mut outages: BTreeMap<(&str, Option<String>), BTreeSet<Outage<'_>>> = BTreeMap::new();
     let mut served = BTreeSet::new();
     for listed in instances {
         let instance = &listed.detail.instance;
@@ -238,20 +268,22 @@ pub(super) fn last_instances(
             if serves {
                 served.insert(name.clone());
             }
-            hosts.entry(name).or_default().insert(&instance.host);
+            outages.entry(name).or_default().insert(outage_of(listed));
         }
     }
     let mut found = Vec::new();
     for name @ (service, tag) in &served {
-        let with_name = &hosts[name];
-        let host = with_name.first().expect("each name has a host");
+        let with_name = &outages[name];
+        let Some(Outage::WithHost(host) | Outage::WithInstance(host, _)) = with_name.first() else {
+            continue;
+        };
         if with_name.len() > 1 || !is_target(host) {
             continue;
         }
         let last = format!("{host} has the last healthy instance of {service}");
         match tag {
             None => found.push(last),
-            Some(tag) if hosts[&(*service, None)].len() > 1 => {
+            Some(tag) if outages[&(*service, None)].len() > 1 => {
                 found.push(format!("{last} with the tag {tag}"))
             }
             // The entry for the whole service says it.

@@ -123,7 +123,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "NAME", default_value = DEFAULT_DOMAIN, value_parser = parse_method_name, help_heading = "Command")]
     pub domain: MethodName,
     /// Run this file of this machine, up to 63 KiB, with the interpreter in its first line or else
-    /// sh. Other members can read it
+    /// sh
     #[arg(
         long,
         value_name = "FILE",
@@ -140,17 +140,22 @@ pub struct RunArgs {
     /// Directory in which it runs. Default: /
     #[arg(long, value_name = "PATH", help_heading = "Command")]
     pub folder: Option<String>,
-    /// An environment variable. Other members can read it
+    /// An environment variable
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = "Command")]
     pub env: Vec<(String, String)>,
-    /// Send the standard input, up to 32 KiB, to the program on each host. Other members can read
-    /// it
+    /// Send the standard input, up to 32 KiB, to the program on each host
     #[arg(long, help_heading = "Command")]
     pub stdin: bool,
+    /// Run even if the standard input has data, and leave that unread, as in a loop over lines
+    #[arg(long, conflicts_with = "stdin", help_heading = "Command")]
+    pub no_stdin: bool,
+    /// Pass `&&` or `||` to the program as an argument
+    #[arg(long, help_heading = "Command")]
+    pub literal: bool,
     /// Stop the command after this time
-    #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_duration, help_heading = "Command")]
+    #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_duration, help_heading = "Command")]
     pub timeout: Duration,
-    /// Stop the command if it prints more
+    /// Output that each host keeps. Beyond it, the middle is left out, and the command goes on
     #[arg(long, value_name = "SIZE", default_value = "16MiB", value_parser = size_text::parse, help_heading = "Command")]
     pub max_output: u64,
     /// Memory that each of its processes can allocate, such as 512M
@@ -198,13 +203,8 @@ pub(crate) async fn run(
     if let Some(file) = &args.script {
         spec.arguments = command_line::of_script(file, &args.command)?;
     }
-    if args.script.is_none()
-        && args.method.as_str() == SHELL_COMMAND
-        && let Some(operator) = command_line::shell_operator(&args.command)
-    {
-        printer.note(&format!(
-            "warning: the program gets `{operator}` as an argument; for a shell, write `-- sh -c '…'`, or use --script"
-        ));
+    if args.script.is_none() && args.method.as_str() == SHELL_COMMAND {
+        check_command(args, printer)?;
     }
     if let Some(bytes) = args.max_memory.filter(|bytes| *bytes < MIN_USEFUL_MEMORY) {
         printer.note(&format!(
@@ -239,7 +239,10 @@ pub(crate) async fn run(
     }
     let selected = select(&client, args, printer).await?;
     confirm_all_hosts(&selected, args, printer)?;
-    let is_input_settled = args.stdin || run_input::confirm_unread(printer)?;
+    let may_lose_input = may_lose_input(args);
+    if may_lose_input {
+        run_input::refuse_unsent().await?;
+    }
     let (names, cluster) = verified_targets(&client, &selected, args)?;
     spec.at_once = args
         .at_once
@@ -260,29 +263,53 @@ pub(crate) async fn run(
     if let Some(upload) = upload {
         spec.file = Some(run_file::send(&client, upload, printer).await?);
     }
-    let result = send(
-        client,
-        &key.sign(spec, &names, cluster, wall_time()),
-        &names,
-        &args.follow,
-        printer,
-    )
-    .await;
-    // A slow program may have filled the pipe meanwhile.
-    if !is_input_settled {
-        run_input::warn_if_waiting(printer);
+    let run = key.sign(spec, &names, cluster, wall_time());
+    send(client, &run, &names, &args.follow, printer).await?;
+    if may_lose_input {
+        run_input::report_late()?;
     }
-    result
+    Ok(())
+}
+
+/// Whether there is a command, and no option says what the standard input is for.
+fn may_lose_input(args: &RunArgs) -> bool {
+    let is_bare_reboot = args.rollout.reboot && args.command.is_empty() && args.script.is_none();
+    let mut files = [&args.script, &args.file, &args.key.signing_key_file]
+        .into_iter()
+        .flatten();
+    !(args.stdin || args.no_stdin || is_bare_reboot || files.any(|file| run_input::is_at(file)))
+}
+
+/// Refuses a program and arguments that would do harm which the user may not expect.
+fn check_command(args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
+    const SHELL_ADVICE: &str = "for a shell, write `-- sh -c '…'`, or use --script";
+    if !args.literal {
+        // `rm -r old '&&' ls /srv` would delete /srv.
+        if let Some(separator) = command_line::separator(&args.command) {
+            return Err(CliError::Usage(format!(
+                "nothing was run, because the program would get `{separator}` and the next command as its arguments; {SHELL_ADVICE}; pass --literal if you mean that"
+            )));
+        }
+        if let Some(operator) = command_line::redirection(&args.command) {
+            printer.note(&format!(
+                "the program gets `{operator}` as an argument; {SHELL_ADVICE}"
+            ));
+        }
+    }
+    if reboot::is_reboot_command(&args.command) && !args.rollout.allow_outage {
+        let reason = if args.rollout.reboot {
+            "--reboot reboots each host after the command; leave the reboot out of the command"
+        } else {
+            "this command reboots hosts without a drain, and the run does not wait for them; use --reboot instead"
+        };
+        return Err(CliError::Usage(format!(
+            "nothing was run, because {reason}, or pass --allow-outage"
+        )));
+    }
+    Ok(())
 }
 
 fn check_reboot_options(args: &RunArgs, printer: &Printer) -> Result<(), CliError> {
-    if reboot::is_reboot_command(&args.command) {
-        printer.note(if args.rollout.reboot {
-            "warning: --reboot reboots each host after the command, so the command should not"
-        } else {
-            "warning: a run does not wait for a host to boot; use --reboot to reboot one host at a time"
-        });
-    }
     if !args.rollout.reboot {
         return Ok(());
     }
@@ -411,13 +438,7 @@ async fn select(
     if args.rollout.reboot {
         require_named_feature(client, V0_1_4, "--reboot").await?;
         let selected: SelectedTargets = selection.await?;
-        reboot::check(
-            client,
-            &selected.targets,
-            args.rollout.allow_outage,
-            printer,
-        )
-        .await?;
+        reboot::check(client, &selected.targets, &args.rollout, printer).await?;
         return Ok(selected);
     }
     let Some(service) = &args.rollout.rollout else {
@@ -440,7 +461,6 @@ async fn select(
         .at_once
         .map_or(1, |share| share.of(selected.targets.len()));
     instances.check(&selected.targets, at_once, &args.rollout)?;
-    instances.warn_about_tags(&selected.targets, printer);
     Ok(selected)
 }
 

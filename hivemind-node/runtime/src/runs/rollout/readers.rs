@@ -86,6 +86,9 @@ impl Readers {
             if !state.readers.is_empty() {
                 state.details.substitutes = Substitutes::Healthy;
             }
+            let mut readers = state.readers.iter();
+            state.details.last_instance_of =
+                readers.find_map(|reader| reader.last_instance_of.clone());
             return;
         }
         state.details.substitutes = if needy().all(|reader| reader.serves_other) {
@@ -250,6 +253,8 @@ async fn read_state(
         ..ReaderState::default()
     };
     let mut reaches_host = false;
+    // The tags of the own instances for which no substitute was found yet.
+    let mut tags = BTreeSet::new();
     let mut pages = Pages::below(format!("{service}/{host}/"));
     while pages.has_more() {
         for listed in pages
@@ -273,20 +278,30 @@ async fn read_state(
             reaches_host |= has_address(listed, reader);
             state.serves_host |= listed.detail.instance.served || listed.only_in_dns;
             state.awaits_host |= !instance.is_drained && !is_healthy(listed);
+            if has_address(listed, reader) && (instance.is_drained || is_healthy(listed)) {
+                let own_tags = listed.detail.instance.tags.iter();
+                tags.extend(own_tags.filter(|tag| !is_version(tag)).cloned());
+            }
         }
     }
     state.needs_host = reaches_host;
     let mut pages = Pages::below(format!("{service}/"));
-    while state.needs_host && pages.has_more() {
+    while (state.needs_host || !tags.is_empty()) && pages.has_more() {
         for listed in pages.read(connection, reader).await? {
             let identity = listed.detail.identity.as_ref();
             let is_spared = identity.is_some_and(|identity| others.contains(&identity.id));
             if listed.detail.instance.host != *host || is_spared {
-                state.needs_host &= !is_substitute(&listed, reader);
+                if is_substitute(&listed, reader) {
+                    state.needs_host = false;
+                    remove_tags_of(&listed, &mut tags);
+                }
                 state.serves_other |= listed.detail.instance.served;
             }
         }
     }
+    state.last_instance_of = tags
+        .first()
+        .map(|tag| format!("{service} with the tag {tag}"));
     if reaches_host && *is_full_survey {
         let listeners = read_listeners(connection).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
@@ -379,13 +394,24 @@ async fn find_last_instance(
     while missing.is_some() && pages.has_more() {
         for listed in pages.read(connection, reader).await? {
             if listed.detail.instance.host != host && is_substitute(&listed, reader) {
-                let found = &listed.detail.instance.tags;
-                tags.retain(|tag| !found.iter().any(|other| other.eq_ignore_ascii_case(tag)));
+                remove_tags_of(&listed, &mut tags);
                 missing = tags.first().cloned().map(Shortage::Tag);
             }
         }
     }
     Ok(missing)
+}
+
+fn remove_tags_of(listed: &ListedInstance, tags: &mut BTreeSet<String>) {
+    let found = &listed.detail.instance.tags;
+    tags.retain(|tag| !found.iter().any(|other| other.eq_ignore_ascii_case(tag)));
+}
+
+/// Whether a tag looks like `v2` or `1.4`. A deploy replaces such a tag host by host, so its last
+/// host must not refuse.
+fn is_version(tag: &str) -> bool {
+    let number = tag.strip_prefix(['v', 'V']).unwrap_or(tag);
+    number.starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// Whether the clients of a reader would get an instance, and it works.

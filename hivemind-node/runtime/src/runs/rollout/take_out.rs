@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hivemind_core::duration_text;
-use hivemind_types::internal::{Standing, TurnFacts, TurnPlan, plan_turn};
+use hivemind_types::internal::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::context::{Halt, READERS_TIMEOUT, SURVEY_INTERVAL, TurnContext, check_release};
@@ -73,10 +73,23 @@ impl<'t, 'a> TakeOut<'t, 'a> {
         plan_turn(TurnFacts {
             standing: self.standing,
             first_waiting: None,
-            substitutes: state.details.substitutes,
+            substitutes: if self.needs_tag(state) {
+                Substitutes::None
+            } else {
+                state.details.substitutes
+            },
             is_repair_pending: progress.is_repair_pending && Instant::now() < self.gives_up_at,
             allows_outage: self.turn.rollout.allows_outage,
         })
+    }
+
+    /// Whether the service has a substitute, but the clients of a tag would get no instance. If the
+    /// turn goes on nevertheless, it drains for the sake of the other clients.
+    fn needs_tag(&self, state: &ServiceState) -> bool {
+        state.details.substitutes == Substitutes::Healthy
+            && state.details.last_instance_of.is_some()
+            && self.standing == Standing::Serving
+            && !self.turn.rollout.allows_outage
     }
 
     /// Fails if a release of this run has failed, on this host or on another one.
@@ -128,7 +141,7 @@ impl<'t, 'a> TakeOut<'t, 'a> {
 
     fn refusal(&self, state: &ServiceState) -> String {
         let rollout = self.turn.rollout;
-        let advice = if rollout.reboots {
+        let advice = if rollout.reboots || self.needs_tag(state) {
             "start or promote another one"
         } else if rollout.is_per_instance {
             "start or repair another one"
