@@ -165,6 +165,7 @@ pub async fn run_program(
                 regions,
                 consul,
                 has_sites: extra.sites,
+                is_demo: demo.is_some(),
             },
             demo.as_ref(),
             output,

@@ -132,9 +132,10 @@ class Node:
             return run(self.programs / "hivemind", "--config", self.config, *arguments, **options).strip()
 
     def request(self, method: str, path: str, body: object = b"") -> str:
-        """Sends an anonymous request to the HTTP port. Any status but success is an error."""
+        """Sends an anonymous request to the HTTP port, or for logs and runs to the socket. Any status but success is an error."""
+        is_private = path.startswith(("/api/v1/streams/events/", "/api/v1/streams/runs/", "/api/v1/runs"))
         with self.entered():
-            answer = send(self.ports.http, method, path, body, {"Content-Type": "application/json"}, timeout=30)
+            answer = send(self.socket if is_private else self.ports.http, method, path, body, {"Content-Type": "application/json"}, timeout=30)
         if answer.status >= 300:
             raise OSError(f"{self.name}: {method} {path}: {answer.status} {answer.text[:300]}")
         return answer.text

@@ -278,7 +278,7 @@ pub(crate) fn answer_request(
     ctx: &mut Context<'_>,
 ) -> Option<ForwardedRequest> {
     let mut forwarded = None;
-    // Output can contain secrets of the host, and by default all hosts may read all streams.
+    // Output can contain any secret of the host, so a credential that only reads does not get it.
     let right = if matches!(question, RunQuestion::Output { .. }) {
         Right::Write
     } else {
@@ -292,6 +292,9 @@ pub(crate) fn answer_request(
             RunQuestion::Targets(selector) => select_targets(&selector, view, enrolled())?,
             RunQuestion::Hosts { after } => list_hosts(after.as_ref(), view, enrolled()),
             RunQuestion::Unreachable(id) => {
+                access
+                    .check_private_log(RUNS_STREAM)
+                    .map_err(|error| QuestionError::Denied(error.to_string()))?;
                 let run = view.runs.run(id).ok_or(QuestionError::NoSuchTarget)?;
                 RunResponse::Unreachable(
                     run.targets()

@@ -76,6 +76,7 @@ impl HttpAddress {
         web_hooks: WebHookDeliveries,
         socket: Option<&Path>,
         data_dir: &Path,
+        is_demo: bool,
     ) -> Result<(), SupervisorError> {
         let mut state = self.lock();
         let listener = match std::mem::replace(&mut *state, EndpointState::Closed) {
@@ -92,7 +93,7 @@ impl HttpAddress {
         };
         let listener = listener
             .with_data_dir(data_dir)
-            .with_lite(self.nodes.get().cloned());
+            .with_lite(self.nodes.get().cloned(), is_demo);
         *state = EndpointState::Serving(
             listener
                 .with_former_names(self.has_former_names)

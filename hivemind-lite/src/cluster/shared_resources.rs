@@ -45,6 +45,7 @@ pub(crate) struct Extras {
     /// Where the first voter has the role `consul_api`.
     pub(crate) consul: Option<SocketAddr>,
     pub(crate) has_sites: bool,
+    pub(crate) is_demo: bool,
 }
 
 /// Resources that all nodes of the process share.

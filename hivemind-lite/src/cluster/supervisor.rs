@@ -241,6 +241,7 @@ impl Supervisor {
                     web_hooks.deliveries(),
                     tool.map(CliFolder::socket).as_deref(),
                     &self.shared.data_folder.node(name),
+                    self.shared.extras.is_demo,
                 )?;
                 self.syslog = tool.map(|tool| {
                     Syslog::start(

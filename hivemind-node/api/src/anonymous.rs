@@ -7,7 +7,7 @@ use hivemind_types::wire::access::Right;
 pub enum Anonymous {
     /// Nothing: each request needs a credential.
     None,
-    /// Read the state of the cluster, and all records.
+    /// Read the state of the cluster, and all records but logs and runs.
     #[default]
     Read,
     /// Also write records, make dry runs of changes, and report the health of services.

@@ -32,6 +32,14 @@ pub trait NodeSide {
     /// Whether the node's caches of tables can serve reads, and reads create them.
     fn uses_copies(&self) -> bool;
 
+    /// The same client for a request that has neither a credential nor access to the Unix socket.
+    /// It borrows the permissions of the node, apart from logs and runs.
+    #[must_use]
+    fn for_anonymous(self) -> Self;
+
+    /// See [`NodeSide::for_anonymous`].
+    fn is_anonymous(&self) -> bool;
+
     /// The name of the region.
     fn region(&self) -> &Arc<str>;
 
@@ -63,6 +71,17 @@ impl NodeSide for RegionClient {
 
     fn uses_copies(&self) -> bool {
         self.uses_copies
+    }
+
+    fn for_anonymous(self) -> Self {
+        RegionClient {
+            is_anonymous: true,
+            ..self
+        }
+    }
+
+    fn is_anonymous(&self) -> bool {
+        self.is_anonymous
     }
 
     fn region(&self) -> &Arc<str> {

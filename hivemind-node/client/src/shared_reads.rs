@@ -75,6 +75,7 @@ impl ReadKey {
                 client.credential(),
                 authorization,
                 client.uses_copies(),
+                client.is_anonymous(),
             )),
             default_size: if is_list { Size::Unknown } else { Size::Small },
         }

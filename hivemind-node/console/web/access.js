@@ -30,6 +30,7 @@ export const mayWrite = (region, stream, key = "") => isGranted("write", region,
 /** @param {string} needed @param {string} region @param {string} stream @param {string} key */
 function isGranted(needed, region, stream, key) {
   const wanted = [region || "global", stream, ...key.split("/")];
+  if (needed === "read" && wanted[0] === "global" && session.access?.private_streams?.includes(stream)) return false;
   return (session.access?.grants ?? []).some((grant) => {
     const [right, scope] = grant.split(" ");
     return includes(needed, right) && scope.split("/").every((part, place) => part === "*" || part === wanted[place]);

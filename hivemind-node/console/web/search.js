@@ -1,5 +1,6 @@
 // The search box for pages, hosts, services, keys, applications, streams and runs.
 
+import { mayRead } from "./access.js";
 import { get, getAll, v1 } from "./api.js";
 import { openDialog } from "./dialogs.js";
 import { h, patch, valueOf } from "./dom.js";
@@ -99,9 +100,11 @@ export function openSearch(pages) {
   load("services", serviceItems(signal));
   load("streams", getAll("streams", signal));
   load("applications", get("app", signal).then(Object.keys).then(named));
-  load(
-    "runs",
-    get(v1(["runs"]), signal).then((/** @type {{runs: Run[]}} */ { runs }) => runs.map(({ id }) => ({ name: id }))),
-  );
+  if (mayRead("", "runs")) {
+    load(
+      "runs",
+      get(v1(["runs"]), signal).then((/** @type {{runs: Run[]}} */ { runs }) => runs.map(({ id }) => ({ name: id }))),
+    );
+  }
   loadKeys();
 }

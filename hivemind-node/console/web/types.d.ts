@@ -16,6 +16,7 @@ interface Access {
   name: string;
   right?: string;
   grants: string[];
+  private_streams?: string[];
   manages_hosts: boolean;
   lite: boolean;
 }

@@ -353,13 +353,20 @@ fn following_the_messages_causes_no_message() {
             ])
             .success();
     }
+    let secret = voter
+        .hivemind(&["credential", "create", "reader", "--right", "read"])
+        .success();
+    let headers = format!(
+        "X-Request-Id: routine\r\nAuthorization: Bearer {}\r\n",
+        secret.trim()
+    );
     for path in [
         "/api/v1/streams/events/records?from=start",
         "/api/v1/streams/orders/records?from=start&wait=10s",
         "/metrics",
     ] {
         assert!(
-            get(port, path, "X-Request-Id: routine\r\n").starts_with("HTTP/1.1 200 "),
+            get(port, path, &headers).starts_with("HTTP/1.1 200 "),
             "{path}"
         );
     }

@@ -72,6 +72,7 @@ pub(crate) fn last_changes(
         (stream.config.is_table || name.as_str() == RUNS_STREAM)
             // The clients of a voter or proxy borrow its permissions.
             && name.as_str() != ACME_TABLE
+            && access.check_private_log(name.as_str()).is_ok()
             && (query.streams.is_empty() || query.streams.contains(name))
             && stream.last > query.after
     };

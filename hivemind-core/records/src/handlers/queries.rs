@@ -216,13 +216,7 @@ impl<'a> Reader<'a> {
         let rights = self
             .streams
             .rights_for_key(self.access, right, stream, query.key_prefix())?;
-        if matches!(
-            query,
-            Query::Newest { .. }
-                | Query::Records { .. }
-                | Query::Exact { .. }
-                | Query::RevisionBefore { .. }
-        ) {
+        if query.shown_log().is_some() && !host_events::replaces_own_event(query, self.access) {
             self.data
                 .protected_logs
                 .check_access(self.streams, stream, self.access)?;

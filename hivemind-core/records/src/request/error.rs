@@ -154,6 +154,14 @@ pub enum Prohibition {
     /// One of the others, as the sender gets it.
     #[error("{0}")]
     Reported(String),
+    #[error(
+        "reading logs and the stream events needs the Unix socket of a voter, or a credential with the grant `read global/events`"
+    )]
+    PrivateEvents,
+    #[error(
+        "runs need the Unix socket of a voter, or a credential with the grant `read global/runs`; to start one or read its output, `write global/runs`"
+    )]
+    PrivateRuns,
 }
 
 /// The beginning of a long subject or filter, for a message.

@@ -12,6 +12,7 @@ mod features;
 pub(crate) mod key_rights;
 pub(crate) mod limits;
 pub(crate) mod operations;
+pub(crate) mod private_logs;
 pub(crate) mod protection;
 pub(crate) mod queries;
 pub(crate) mod queue;

@@ -8,6 +8,7 @@ use super::streams::Streams;
 use crate::model::{EVENTS, MAX_STREAMS, RUNS_STREAM, RegionTopic, StreamName};
 use crate::request::access::Access;
 use crate::request::limits::author_of_reader;
+use crate::request::private_logs::SYSLOG_CONSUMERS;
 use crate::request::{Operation, Prohibition, Refusal};
 use crate::stream::map::StreamMap;
 
@@ -58,7 +59,7 @@ impl ProtectedLogs {
     }
 
     /// Refuses a request for the records of a protected log, unless it has a credential for exactly
-    /// this stream.
+    /// this stream. Other logs may be [private](crate::request::private_logs).
     pub(crate) fn check_access(
         &self,
         streams: &StreamMap,
@@ -66,7 +67,7 @@ impl ProtectedLogs {
         access: &Access<'_>,
     ) -> Result<(), Refusal> {
         if !self.contains(streams, name) || access.passes_protection(name.as_str()) {
-            return Ok(());
+            return Ok(access.check_private_log(name.as_str())?);
         }
         if access.host().is_some() {
             return Err(Prohibition::ProtectedLog {
@@ -94,8 +95,10 @@ impl ProtectedLogs {
     ) -> Result<(), Refusal> {
         match operation {
             // The daemon itself forwards messages to syslog servers. Its clients have longer names.
-            Operation::Fetch { reader, .. }
-                if access
+            Operation::Fetch {
+                consumer, reader, ..
+            } if consumer.as_str().starts_with(SYSLOG_CONSUMERS)
+                && access
                     .host()
                     .is_some_and(|host| host.as_str() == author_of_reader(reader)) =>
             {

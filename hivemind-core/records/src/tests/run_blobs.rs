@@ -44,6 +44,7 @@ fn send(test: &mut TestRegion) -> Result<RunId, Refusal> {
     let mut spec = RunSpec::program(["true"]);
     spec.file = Some(RunFile::new(7, "a", 4_000, Digest256::default()).unwrap());
     spec.expires_ms = 2 * HOUR_MS;
+    spec.timeout_ms = HOUR_MS;
     let run = RunRequest {
         cluster: ClusterId(7),
         nonce: 1,
@@ -237,6 +238,14 @@ fn only_targets_and_senders_read_a_file_and_only_senders_read_output() {
         allowed(Query::KeptOutput {
             id: run,
             host: host("ship1")
+        }),
+        [true, false, false]
+    );
+    assert_eq!(
+        allowed(Query::FollowRun {
+            id: run,
+            after: 0,
+            wait: false
         }),
         [true, false, false]
     );

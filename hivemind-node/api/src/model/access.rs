@@ -12,6 +12,10 @@ pub struct OwnAccess {
     pub right: Option<String>,
     /// What it may do with records.
     pub grants: Vec<String>,
+    /// Which of the streams `events` and `runs` it cannot read without a credential, whatever the
+    /// grants say.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private_streams: Vec<String>,
     /// Whether it can change other hosts than the one that answers.
     pub manages_hosts: bool,
     /// Whether the node is a part of `hivemind-lite`, which has the routes below `/lite`.

@@ -17,7 +17,7 @@ use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::reads_in_chunks;
+use hivemind_records::internal::{reads_in_chunks, refuse_private_log};
 use tokio::time::{Instant, sleep};
 
 use crate::NodeHandle;
@@ -51,7 +51,12 @@ impl Link for NodeHandle {
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
         Box::pin(async move {
-            let found = match query {
+            if client.is_anonymous() {
+                query
+                    .check_anonymous(client.region())
+                    .map_err(Refusal::from)?;
+            }
+            let mut found = match query {
                 Query::Newest { .. } | Query::Records { .. } => {
                     ask_copy_or_voters(self, client, query, consistency).await
                 }
@@ -66,6 +71,17 @@ impl Link for NodeHandle {
                     .await
                     .map(DatedReply::from),
             };
+            // The region has taken an anonymous client for its host.
+            if client.is_anonymous()
+                && let Ok(DatedReply {
+                    reply: Reply::Changes(changes),
+                    ..
+                }) = &mut found
+            {
+                changes.records.retain(|(stream, _)| {
+                    refuse_private_log(client.region(), stream.as_str()).is_ok()
+                });
+            }
             // The caches of tables have no clock, and the query may have waited.
             let is_answered = matches!(found, Ok(_) | Err(ClientError::Refused(_)));
             if is_answered
@@ -121,6 +137,11 @@ pub(super) async fn propose(
     operation: &Operation,
     retries_unknown: bool,
 ) -> Result<Bytes, ClientError> {
+    if client.is_anonymous() {
+        operation
+            .check_anonymous(client.region())
+            .map_err(Refusal::from)?;
+    }
     if let Err(missing) = require_features(node, operation.features()) {
         let Some(simpler) = operation.without_features().map(Box::new) else {
             return Err(missing);

@@ -19,7 +19,7 @@ use hivemind_core::wire::run_order::{
     KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse,
 };
 use hivemind_core::wire::target_tree::TargetTree;
-use hivemind_records::internal::Piece;
+use hivemind_records::internal::{Piece, Prohibition};
 use thiserror::Error;
 
 use super::http;
@@ -70,8 +70,8 @@ pub struct Selection {
 /// Sends and reads runs. [`NodeHandle::runs`] and [`RunClient::over_http`] return one. Cheap to
 /// clone.
 ///
-/// Reading needs the grant `read global/runs`. Sending, cancelling and reading output need
-/// `write global/runs`.
+/// Reading needs the grant `read global/runs`; the default grant of a non-voter, `read */*`, does
+/// not include it. Sending, cancelling and reading output need `write global/runs`.
 #[derive(Clone, Debug)]
 pub struct RunClient {
     access: Access,
@@ -128,6 +128,13 @@ impl RunClient {
             Access::Node(node) => node,
             Access::Http(client) => return Ok(Box::pin(http::ask(client, question)).await?),
         };
+        let is_about_hosts = matches!(
+            question,
+            RunQuestion::Targets(_) | RunQuestion::Hosts { .. }
+        );
+        if self.region.is_anonymous() && !is_about_hosts {
+            return Err(QuestionError::Denied(Prohibition::PrivateRuns.to_string()).into());
+        }
         for _ in 0..ATTEMPTS {
             match node
                 .ask_about_runs(question.clone(), self.region.credential().cloned())

@@ -23,6 +23,7 @@ use crate::query::route_query;
 use crate::request::context::RequestContext;
 use crate::request::event_stream::{self, Closed, EventStreamWriter};
 use crate::request::response;
+use crate::routes::records::RegionAccess;
 
 /// The default of `since`, in milliseconds before the end.
 const DEFAULT_SPAN_MS: u64 = 86_400_000;
@@ -106,14 +107,11 @@ async fn timeline(request: &RequestContext, query: &TimelineQuery) -> Result<Res
     let now = request.app.handle.wall_time();
     let selection = query.selection(now);
     let (mut page, source) = journal_page(request, &selection, now).await?;
-    let credential = request
-        .credential
-        .as_ref()
-        .map(|credential| credential.secret.to_string());
+    let reader = RegionAccess::new(request).client;
     // Another member must not get the records that this one may read.
     let is_member = matches!(request.client, ClientAddr::Member(_));
     let mut records = (!is_member)
-        .then(|| RecordChanges::new(request.app.handle.clone(), credential, selection.clone()));
+        .then(|| RecordChanges::new(request.app.handle.clone(), reader, selection.clone()));
     if let Some(records) = &mut records {
         records.add_to(&mut page).await;
     }

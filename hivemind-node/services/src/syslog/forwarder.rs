@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
+use hivemind_client::internal::SYSLOG_CONSUMERS;
 use hivemind_client::internal::{ReaderTurns, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
@@ -123,7 +124,8 @@ impl Forwarder {
             .map(|c| if c.is_ascii_alphanumeric() { c } else { '-' })
             .take(MAX_READABLE)
             .collect();
-        StreamName::new(&format!("syslog-{readable}-{hash}")).expect("all characters are valid")
+        StreamName::new(&format!("{SYSLOG_CONSUMERS}{readable}-{hash}"))
+            .expect("all characters are valid")
     }
 
     /// Sends messages until the connection ends. Returns what an operator must do.

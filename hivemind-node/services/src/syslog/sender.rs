@@ -193,7 +193,7 @@ impl Sender {
         {
             // The first event creates the stream.
             Err(error) if error.is_missing_stream() => None,
-            // The stream may be protected.
+            // Most hosts may not read the stream.
             Err(error) if error.is_denial() && self.has_feature(RECORDS_3) => {
                 self.own_event(subject).await?
             }

@@ -416,7 +416,7 @@ impl<'a> Request<'a> {
         Ok(if let Some(token) = self.admit(right)? {
             region.with_credential(token)
         } else {
-            region.with_author(ANONYMOUS)
+            region.with_author(ANONYMOUS).for_anonymous()
         })
     }
 

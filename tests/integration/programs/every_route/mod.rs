@@ -4,6 +4,7 @@ mod admin_keys;
 mod consul_scopes;
 mod input;
 mod plain_host;
+mod private_logs;
 mod revocation;
 mod secrets;
 mod waits;
@@ -153,20 +154,18 @@ impl Site {
             key.display()
         );
         self.run = self.tool(&line).trim().to_owned();
-        blocking_http::until(
-            self.at,
-            &format!("/api/v1/runs/{}", self.run),
-            |run: &Value| run["targets"][0]["state"] == "running",
-        );
+        self.wait_for_run("running");
     }
 
     fn cancel_run(&self) {
         self.tool(&format!("runs cancel {}", self.run));
-        blocking_http::until(
-            self.at,
-            &format!("/api/v1/runs/{}", self.run),
-            |run: &Value| run["targets"][0]["state"] == "cancelled",
-        );
+        self.wait_for_run("cancelled");
+    }
+
+    fn wait_for_run(&self, state: &str) {
+        self.host.poll(&["runs", "show", &self.run], |run: &Value| {
+            run["targets"][0]["state"] == state
+        });
     }
 
     /// A path with a value for each of its parameters.

@@ -4,7 +4,9 @@ use axum::http::header;
 use axum::response::Response;
 use hivemind_api::model::OwnAccess;
 use hivemind_client::NodeSide as _;
+use hivemind_client::internal::{AccessRules, PRIVATE_LOGS};
 use hivemind_core::wire::grants::{Grants, Right};
+use hivemind_core::wire::region::RegionName;
 use hivemind_services::history::AdminRequest;
 
 use crate::api_error::ApiError;
@@ -39,8 +41,16 @@ async fn access(request: &RequestContext) -> Result<Response, ApiError> {
         .iter()
         .flat_map(|grants| grants.iter())
         .filter(|grant| limit >= Right::Write || !grant.only_appends());
+    let client = RegionAccess::new(request).client;
+    let rules = AccessRules::of(state).for_region(RegionName::GLOBAL);
+    let access = rules.access(view.node, client.credential());
+    let is_private = |log: &&str| {
+        client.is_anonymous() || access.is_some_and(|access| access.check_private_log(log).is_err())
+    };
+    let private_logs = PRIVATE_LOGS.into_iter().filter(is_private);
     let body = OwnAccess {
-        name: RegionAccess::new(request).client.author().to_string(),
+        name: client.author().to_string(),
+        private_streams: private_logs.map(str::to_owned).collect(),
         right: right.map(|right| right.to_string()),
         grants: usable
             .map(|grant| grant.at_most(limit).to_string())

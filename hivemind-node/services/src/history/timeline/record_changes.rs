@@ -6,9 +6,9 @@ use std::time::Duration;
 use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
-use hivemind_client::internal::{Query, Requests as _, requests};
+use hivemind_client::internal::{Query, Refused as _, Requests as _, requests, with_secret};
 use hivemind_client::later::{ChangeQuery, Changes, Moment, SESSIONS_TABLE};
-use hivemind_client::{ClientError, Consistency, KeyClient, RegionClient};
+use hivemind_client::{ClientError, Consistency, KeyClient, NodeSide as _, RegionClient};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{
     DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter,
@@ -42,8 +42,8 @@ const INTERVAL: Duration = Duration::from_secs(2);
 /// Reads the changes in all regions for one reader.
 pub struct RecordChanges {
     node: NodeHandle,
-    /// The secret of the reader's credential. `None`: it has the grants of the node.
-    credential: Option<String>,
+    /// A client of any region, with the permissions of the reader.
+    reader: RegionClient,
     selection: Selection,
     /// The last revision of each region that the reader knows.
     seen: BTreeMap<String, Revision>,
@@ -51,21 +51,22 @@ pub struct RecordChanges {
 
 impl RecordChanges {
     /// Nothing is read yet.
-    pub fn new(node: NodeHandle, credential: Option<String>, selection: Selection) -> Self {
+    pub fn new(node: NodeHandle, reader: RegionClient, selection: Selection) -> Self {
         RecordChanges {
             node,
-            credential,
+            reader,
             selection,
             seen: BTreeMap::new(),
         }
     }
 
     fn client(&self, region: &str) -> RegionClient {
-        self.credential
-            .iter()
-            .fold(self.node.region(region), |client, secret| {
-                client.with_credential(secret)
-            })
+        let client = self.node.region(region);
+        match self.reader.credential() {
+            Some(secret) => with_secret(client, secret.clone()),
+            None if self.reader.is_anonymous() => client.for_anonymous(),
+            None => client,
+        }
     }
 
     /// The regions that can have selected entries.
@@ -177,6 +178,18 @@ impl RecordChanges {
         if self.selection.kind == "key" || !self.selection.key.is_empty() {
             page.missing.extend(self.missing_grant().await);
         }
+        if self.selection.kind == "run" {
+            page.missing.extend(self.denial_of_runs().await);
+        }
+    }
+
+    /// Says why the reader may not see runs.
+    async fn denial_of_runs(&self) -> Option<String> {
+        let client = self.client(RegionName::GLOBAL);
+        let query = requests::UntouchedTargets { ids: Vec::new() };
+        let read = timeout(TIMEOUT, client.read(query, Consistency::Stale)).await;
+        let error = read.ok()?.err()?;
+        error.is_denial().then(|| error.to_string())
     }
 
     /// Says which of the selected keys in the default table the reader may not see.
