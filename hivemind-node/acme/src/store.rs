@@ -53,7 +53,9 @@ impl Store {
     pub(crate) async fn list_and_watch(
         &self,
     ) -> Result<Option<(Table, RecordWatcher)>, ClientError> {
-        let listed = self.0.list_and_watch(TABLE.clone(), SubjectFilter::all());
+        // Only the voters decide who reads this table, and they send all or nothing.
+        let client = self.0.clone().allow_partial();
+        let listed = client.list_and_watch(TABLE.clone(), SubjectFilter::all());
         match listed.await {
             Ok((records, watcher)) => Ok(Some((Table::of(&records), watcher))),
             Err(error) if error.is_missing_stream() => Ok(None),

@@ -45,6 +45,10 @@ pub const FAIL_FAST: &str = "hivemind-fail-fast";
 pub const REPEATS_WRITES: &str = "hivemind-repeats-writes";
 /// The header and its value by which a client asks for all of a list, even if the node must get it from another one (RFC 7240).
 pub const PREFER_COMPLETE: (&str, &str) = ("prefer", "complete");
+/// The query parameter with which a client accepts a result without the keys that it may not access.
+pub const ALLOW_PARTIAL: &str = "allow_partial";
+/// The beginning of the error for such a result, if the client has not accepted it.
+pub const PARTIAL_RESULT: &str = "the result would be partial, which needs `allow_partial`";
 /// A regular expression for a duration whose first number matches `$first`.
 macro_rules! duration_pattern {
     ($first:literal) => {

@@ -100,7 +100,7 @@ impl From<ApiErrorBody> for CliError {
             )),
             Some(
                 ApiErrorKind::Forbidden | ApiErrorKind::ForeignOrigin | ApiErrorKind::Misdirected,
-            ) => CliError::Denied(message),
+            ) => CliError::Denied(crate::data::kv::partial::with_flag(&message)),
             // The user has typed no path, so the words of the node are not enough.
             Some(ApiErrorKind::NoRoute) => CliError::Refused(format!(
                 "the node does not know this request. If it is older than the CLI, upgrade it, \

@@ -1,16 +1,18 @@
 //! What only other crates of the workspace need. It is not offered to applications, and can change
 //! in any release.
 
+pub use hivemind_records::access::AccessRules;
 pub use hivemind_records::internal::{
-    ChunkSize, Fetched, Operation, OperationRetry, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, Page,
-    Piece, Query, QueryRetry, Refusal, Reply, Request, Ticket, Wanted, Written, answer_from_copy,
-    released, requests, wire,
+    ChunkSize, Fetched, Operation, OperationRetry, PRIVATE_LOGS, PROBLEM_HOOK_CONSUMERS,
+    PROBLEM_HOOK_KEYS, Page, Piece, Query, QueryRetry, Refusal, Reply, Request, SYSLOG_CONSUMERS,
+    Ticket, Wanted, Written, answer_from_copy, released, requests, wire,
 };
 
 pub use crate::chunks::{count_within, transfer_chunk};
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
 pub use crate::error::Refused;
 pub use crate::keys::fenced_transaction::FencedTransaction;
+pub use crate::keys::partial_lists::require_whole;
 pub use crate::lock::{resume_lock_request, with_shared_queue_entry};
 pub use crate::own_instances::{
     check_instance_owner, delete_own_instance, mark_if_private, put_own_instance,

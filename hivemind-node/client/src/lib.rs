@@ -111,6 +111,7 @@ pub enum Consistency {
 /// |---|---|
 /// | keys | [`get`](Self::get), [`put`](Self::put), [`get_json`](Self::get_json), [`put_json`](Self::put_json), [`delete`](Self::delete), [`list`](Self::list), [`watch_keys`](Self::watch_keys), [`transaction`](Self::transaction) |
 /// | keys without a quorum | [`get_allowing_stale`](Self::get_allowing_stale), [`list_allowing_stale`](Self::list_allowing_stale), [`watch_keys_allowing_stale`](Self::watch_keys_allowing_stale) |
+/// | only the keys that it may read | [`allow_partial`](Self::allow_partial) |
 /// | one at a time | [`lock`](Self::lock), [`leader`](Self::leader), [`session`](Self::session) |
 /// | streams | [`create_stream`](Self::create_stream), [`append`](Self::append), [`queue`](Self::queue), [`watch`](Self::watch), [`consume`](Self::consume), [`consume_until`](Self::consume_until) |
 /// | services | [`register`](Self::register), [`instances`](Self::instances) |
@@ -125,12 +126,16 @@ pub struct RegionClient {
     credential: Option<PresentedSecret>,
     /// Whether the node's caches of tables can serve reads, and reads create them.
     uses_copies: bool,
+    /// Whether it serves a client that has neither a credential nor access to the Unix socket.
+    is_anonymous: bool,
     retry: Option<Arc<Retry>>,
     /// The table of the methods for keys. `None`: the default one.
     table: Option<StreamName>,
     /// Whether the node retries transactions and changes of sessions while their outcome is
     /// unknown.
     retries_unknown: bool,
+    /// Whether lists and watchers may omit the keys that the client may not read.
+    allows_partial: bool,
 }
 
 /// How a client reaches the region.
@@ -203,6 +208,7 @@ impl RegionClient {
     fn new(access: Access, region: &str, author: Arc<str>) -> Self {
         RegionClient {
             uses_copies: matches!(access, Access::Node(_)),
+            is_anonymous: false,
             access,
             region: region.into(),
             author,
@@ -210,6 +216,7 @@ impl RegionClient {
             retry: None,
             table: None,
             retries_unknown: false,
+            allows_partial: false,
         }
     }
 

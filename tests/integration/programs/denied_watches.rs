@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 
-use hivemind_test_support::host::Host;
+use hivemind_test_support::host::{Host, try_send};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};
 
@@ -142,20 +142,106 @@ fn a_running_watch_reports_that_it_has_lost_the_grant_on_its_keys() {
         let change = exchange(name, "read global/kv/db", granted);
         assert_reported(&voter, &OF_PREFIX, &options, &change, expected);
     };
-    assert_exchange("moved", "read global/kv/other", "this leaves out all keys");
+    assert_exchange("moved", "read global/kv/other", "needs --allow-partial");
     run(&voter, "kv protect db").success();
     assert_exchange("closed", "read global/kv", "lacks the grant");
 }
 
 #[test]
-fn a_watch_names_the_protected_keys_that_its_list_omits() {
+fn a_watch_fails_when_one_of_its_keys_becomes_protected_unless_it_may_be_partial() {
     let (voter, _daemon) = start_voter();
-    run(&voter, "kv protect db/password").success();
+    let lines = [&OF_PREFIX[..], &["stream watch kv --from start"]].concat();
+    let protect = ["kv", "protect", "db/password"];
+    assert_reported(&voter, &lines, "", &protect, "needs --allow-partial");
     for line in OF_PREFIX {
-        let watch = Watch::start(&voter, line, "");
+        let watch = Watch::start(&voter, line, "--allow-partial");
         watch.wait_for("leaves out the protected keys in db/password");
         watch.wait_for("first");
     }
+}
+
+#[test]
+fn a_partial_list_changes_no_file_and_runs_no_command_also_on_a_host_with_a_cache() {
+    let (voter, voter_daemon) = start_voter();
+    run(&voter, "kv set db/password second").success();
+    let web = Host::new();
+    web.join(&[&voter.create_token(&[])], "web1").success();
+    let _web_daemon = web.start_daemon();
+    let path = |name: &str| web.path(name).display().to_string();
+    let read = |name: &str| fs::read_to_string(web.path(name)).unwrap_or_default();
+    fs::write(web.path("db.j2"), "{{ keys('db/')|length }}").unwrap();
+    fs::write(
+        web.path("reload"),
+        format!("printf x >> {}", path("reloads")),
+    )
+    .unwrap();
+    let watch = |options: &[&str]| {
+        let mut command = web.hivemind_command();
+        command
+            .args([
+                "watch",
+                "--template",
+                &path("db.j2"),
+                "--output",
+                &path("db"),
+            ])
+            .args(["--exec", &format!("sh {}", path("reload"))])
+            .args(options);
+        Process::spawn(&mut command)
+    };
+
+    let running = watch(&[]);
+    until(|| web.log(), || (read("reloads") == "x").then_some(()));
+    run(&voter, "kv protect db/password").success();
+    assert_eq!(running.wait(), Some(1));
+    let is_cache_partial = || {
+        let path = "/api/v1/kv?prefix=db/&consistency=local";
+        let (_, page) = try_send(&web.path("data/hivemind.sock"), "GET", path, "").unwrap();
+        page.contains("left_out")
+    };
+    web.poll(&["status"], |status: &serde_json::Value| {
+        status["table_copies"].to_string().contains("\"kv\"") && is_cache_partial()
+    });
+    voter_daemon.kill();
+    assert_eq!(watch(&["--once"]).wait(), Some(1));
+    assert_eq!([read("db"), read("reloads")], ["2", "x"]);
+    assert_eq!(watch(&["--once", "--allow-partial"]).wait(), Some(0));
+    assert_eq!([read("db"), read("reloads")], ["1", "xx"]);
+}
+
+#[test]
+fn a_list_of_the_registry_needs_a_grant_on_all_its_entries() {
+    let (voter, _daemon) = start_voter();
+    for host in ["one", "two"] {
+        run(
+            &voter,
+            &format!("srv set web {host} http=http://192.0.2.1/"),
+        )
+        .success();
+    }
+    let grant = |name, grant| credential(&voter, name, &["--grant", grant]);
+    let narrow = grant("narrow", "write global/registry/srv/web/one");
+    for line in [
+        "app list",
+        "srv list",
+        "srv list web",
+        "watch --once srv/web",
+    ] {
+        let refused = run(&voter, &format!("{line} {narrow}"));
+        assert!(
+            refused.status == 1 && refused.stderr.contains("needs --allow-partial"),
+            "{line}: {refused:?}"
+        );
+        let partial = run(&voter, &format!("{line} {narrow} --allow-partial")).success();
+        assert!(
+            !partial.contains("two") && !partial.contains("shop"),
+            "{partial}"
+        );
+    }
+    assert_eq!(run(&voter, &format!("srv delete web {narrow}")).status, 1);
+    let instances = grant("instances", "read global/registry/srv/*");
+    let list = run(&voter, &format!("srv list {instances}")).success();
+    assert!(list.contains("one, two"), "{list}");
 }
 
 /// Other clients than the CLI depend on this status.

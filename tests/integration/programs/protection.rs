@@ -1,10 +1,12 @@
 //! Protected records stay closed until their protection is switched off.
 
 use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
 
 use hivemind_node::http::document;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::http::{JSON, get, send_request};
+use hivemind_test_support::process::Process;
 use serde_json::{Value, json};
 
 use crate::sessions::{credential, run};
@@ -20,7 +22,7 @@ fn is_closed(voter: &Host, table: &str) -> bool {
 }
 
 #[test]
-fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out() {
+fn exports_imports_and_deletions_keep_a_protection_and_are_partial_only_on_request() {
     let (voter, mut daemon) = Host::first_voter();
     let admin = credential(&voter, "root", &["--right", "admin"]);
     let owner = credential(&voter, "db-owner", &["--grant", "write global/kv/db"]);
@@ -33,7 +35,7 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
         run(&voter, line).success();
     }
     let of_release = json!([{ "key": MARK, "flags": 0, "value": "", "ttl_s": 1 }, { "key": "db/password", "value": "aHVudGVyMjIy" }]);
-    let exports = [&admin, &format!("db/pass {admin}"), &owner]
+    let exports = [&admin, &format!("db/pass {admin}"), &format!("db/ {owner}")]
         .map(|options| run(&voter, &format!("kv export {options}")).success());
     for (number, export) in exports
         .into_iter()
@@ -63,7 +65,9 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
         "{refused:?}"
     );
     assert!(
-        !run(&voter, "kv list").success().contains("new"),
+        !run(&voter, &format!("kv list {admin}"))
+            .success()
+            .contains("new"),
         "an import that would lock itself out changes nothing"
     );
     assert_eq!(
@@ -86,17 +90,27 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
     );
     assert_eq!(run(&voter, "kv protect db/inner").status, 1);
     assert!(
-        run(&voter, &format!("kv list {owner}"))
+        run(&voter, &format!("kv list {owner} --allow-partial"))
             .stderr
             .contains("leaves out")
     );
     for line in [
         "kv list",
         "kv export",
-        "kv delete --prefix d",
-        "kv delete --all",
+        "kv delete --prefix d --dry-run",
+        "kv delete --prefix d --yes",
+        "kv delete --all --yes",
     ] {
-        let partial = run(&voter, line);
+        let before = run(&voter, &format!("kv export {admin}")).success();
+        let refused = run(&voter, line);
+        assert!(
+            refused.status == 1
+                && refused.stdout.is_empty()
+                && refused.stderr.contains("global/kv/db"),
+            "{line}: {refused:?}"
+        );
+        assert_eq!(run(&voter, &format!("kv export {admin}")).success(), before);
+        let partial = run(&voter, &format!("{line} --allow-partial"));
         assert!(
             partial.status == 0
                 && partial
@@ -111,6 +125,34 @@ fn exports_imports_and_deletions_keep_a_protection_and_say_what_they_leave_out()
         );
     }
     assert!(is_closed(&voter, "kv") && run(&voter, "kv list .protected/").success().contains(MARK));
+}
+
+#[test]
+fn a_file_on_standard_output_becomes_private_before_it_gets_a_secret() {
+    let (voter, _daemon) = Host::first_voter();
+    let admin = credential(&voter, "root", &["--right", "admin"]);
+    for line in ["kv protect db", "kv set open 1", "kv set db/password 1"] {
+        run(&voter, &format!("{line} {admin}")).success();
+    }
+    for (line, mode) in [
+        ("kv export open", 0o644),
+        ("kv export", 0o600),
+        ("backup -", 0o600),
+    ] {
+        let file = std::fs::File::create(voter.path("output")).unwrap();
+        file.set_permissions(PermissionsExt::from_mode(0o644))
+            .unwrap();
+        let mut command = voter.hivemind_command();
+        command
+            .args(line.split(' ').chain(admin.split(' ')))
+            .stdout(file.try_clone().unwrap());
+        assert_eq!(Process::spawn(&mut command).wait(), Some(0), "{line}");
+        assert_eq!(
+            file.metadata().unwrap().permissions().mode() & 0o777,
+            mode,
+            "{line}"
+        );
+    }
 }
 
 #[test]
@@ -214,6 +256,16 @@ async fn no_route_ends_a_protection_or_shows_protected_records() {
             json!(["db"]),
             "{path}"
         );
+    }
+
+    // This response has no field that could say what it lacks.
+    for (query, status) in [
+        ("", 403),
+        ("?allow_partial=true", 200),
+        ("?filter=open/%3E", 200),
+    ] {
+        let changes = get(api, &format!("/api/v1/streams/kv/records{query}")).await;
+        assert_eq!(changes.status, status, "{query}");
     }
 
     let step = |action| json!({ "action": action, "key": MARK });

@@ -424,3 +424,32 @@ fn ctrl_c_ends_the_loop_of_a_shell_and_a_signal_ends_the_tool_on_a_terminal_that
     watcher.signal(Signal::TERM);
     assert_eq!(watcher.wait(), Some(0));
 }
+
+#[test]
+fn a_deeply_nested_entry_is_refused_and_a_stored_one_breaks_no_list() {
+    let (host, _daemon) = Host::first_voter();
+    let nested = |depth: usize| "[".repeat(depth) + &"]".repeat(depth);
+    let statuses = [99, 100].map(|depth| {
+        host.hivemind(&["app", "set", "shop", &nested(depth)])
+            .status
+    });
+    assert_eq!(statuses, [0, 1]);
+    // As a key, it passes no check, like an entry of an earlier version.
+    let entry = format!(
+        r#"{{"name":"deep","endpoints":{{}},"config":{}}}"#,
+        nested(126)
+    );
+    for key in ["app/deep", "srv/web/deep"] {
+        host.hivemind(&["kv", "set", "--table", "registry", key, &entry])
+            .success();
+    }
+    for line in [
+        "app list",
+        "app list --json",
+        "srv list web",
+        "watch --once srv/web",
+    ] {
+        let list = crate::sessions::run(&host, line).success();
+        assert!(list.contains("deep"), "{line}: {list}");
+    }
+}

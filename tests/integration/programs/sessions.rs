@@ -192,22 +192,32 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
     let owner = credential(&voter, "owner", &["--grant", "write global/kv/db"]);
     let admin = credential(&voter, "root", &["--right", "admin"]);
     run(&voter, &format!("kv set db/password hunter3 {owner}")).success();
-    web.poll(&["kv", "list"], |page: &Value| {
+    web.poll(&["kv", "list", "--allow-partial"], |page: &Value| {
         page["records"]
             .as_array()
             .is_some_and(|records| records.len() == 2)
     });
-    let lists = ["kv list", "kv export", "timeline"].map(|line| run(&web, line).success());
-    for list in lists
-        .into_iter()
-        .chain(["kv?", "folder?prefix=db&", "streams/kv/records?"].map(|path| local(path).1))
-    {
+    let lists = [
+        "kv list --allow-partial",
+        "kv export --allow-partial",
+        "timeline",
+    ]
+    .map(|line| run(&web, line).success());
+    for list in lists.into_iter().chain(
+        [
+            "kv?",
+            "folder?prefix=db&",
+            "streams/kv/records?allow_partial=true&",
+        ]
+        .map(|path| local(path).1),
+    ) {
         assert!(
             list.contains("dbx") && !list.contains("db/") && !list.contains("hunter"),
             "{list}"
         );
     }
     for line in [
+        "kv list",
         "kv list db/",
         "kv export db/",
         "kv show db/password",
@@ -231,7 +241,10 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
         [1, 1]
     );
     voter
-        .hivemind_with_input(&["kv", "import"], run(&voter, "kv export").success())
+        .hivemind_with_input(
+            &["kv", "import"],
+            run(&voter, "kv export --allow-partial").success(),
+        )
         .success();
     assert_eq!(
         (
@@ -250,7 +263,7 @@ fn a_protected_key_is_in_no_answer_without_a_grant_on_its_path() {
         .contains("read global/kv/db")
     );
     assert!(
-        run(&web, &format!("kv list {owner}"))
+        run(&web, &format!("kv list db/ {owner}"))
             .success()
             .contains("hunter3")
     );
@@ -331,7 +344,7 @@ fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash
             .success()
             .contains("192.0.2.7")
     );
-    run(&host, "service drain my-web").success();
+    run(&host, "service drain my-web --allow-outage").success();
     resolve_until(dns, "my-web.service.hive A", &[]);
 }
 

@@ -1,6 +1,6 @@
 //! `hivemind watch`.
 
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt};
 use std::process::{ChildStderr, ChildStdout};
 
 use hivemind_node::http::model::ServiceInstance;
@@ -11,6 +11,8 @@ use hivemind_test_support::time_limit::TimedCommand as _;
 use hivemind_test_support::wait::until;
 use rustix::process::Signal;
 use serde_json::{Value, json};
+
+use crate::sessions::{credential, run};
 
 const TEMPLATE: &str =
     "{% for service in services %}\n{{ service.name }}={{ service.address }}\n{% endfor %}\n";
@@ -191,7 +193,7 @@ fn changes_are_printed_as_json_lines_and_members_can_be_watched() {
     // A drained service is not listed, except with --all.
     let mut all = Watcher::start(&host, &["services", "--all"]);
     assert_eq!(all.next_change()["service"]["served"], true);
-    host.hivemind(&["drain", "eu1"]).success();
+    host.hivemind(&["drain", "eu1", "--allow-outage"]).success();
     assert_eq!(watcher.next_change()["removed"]["port"], 81);
     assert_eq!(all.next_change()["service"]["served"], false);
     assert_eq!(
@@ -543,7 +545,7 @@ fn several_files_share_one_reload_and_return_together() {
 }
 
 #[test]
-fn a_watcher_warns_of_a_readable_secret_and_takes_a_new_credential() {
+fn a_watcher_takes_a_new_credential() {
     let (host, _daemon) = Host::first_voter();
     let path = |name: &str| host.path(name).display().to_string();
     let create = |label: &str| {
@@ -580,17 +582,6 @@ fn a_watcher_warns_of_a_readable_secret_and_takes_a_new_credential() {
         "--credential-file",
         &path("credential"),
     ];
-    let run = |mode: &[&str]| host.hivemind(&[&["watch", "--once"], &options[..], mode].concat());
-    let [public, private] = [run(&[]), run(&["--mode", "600"])];
-    assert!(
-        public.status == 0 && public.stderr.contains("protected values of db"),
-        "{public:?}"
-    );
-    assert!(
-        private.status == 0 && !private.stderr.contains("protected"),
-        "{private:?}"
-    );
-
     let mut watcher = Watcher::start(&host, &options);
     set("second");
     wait_for_file(&host, "db", "second");
@@ -600,4 +591,69 @@ fn a_watcher_warns_of_a_readable_secret_and_takes_a_new_credential() {
     std::fs::write(host.path("credential"), new).unwrap();
     set("third");
     wait_for_file(&host, "db", "third");
+}
+
+#[test]
+fn a_file_with_a_protected_key_is_private_unless_the_user_chooses_a_mode() {
+    let (host, _daemon) = Host::first_voter();
+    let admin = credential(&host, "root", &["--right", "admin"]);
+    for line in ["kv set open 1", "kv set db/password 2", "kv protect db"] {
+        run(&host, line).success();
+    }
+    let output = host.path("output");
+    let mode = || std::fs::metadata(&output).unwrap().mode() & 0o777;
+    let options = |key: &str, more: &str| {
+        let template = host.path("template");
+        std::fs::write(&template, format!("{{{{ key('{key}') }}}}")).unwrap();
+        format!(
+            "--template {} --output {} {admin} {more}",
+            template.display(),
+            output.display()
+        )
+    };
+    for (key, umask, present, more, expected) in [
+        ("open", "022", None, "", 0o644),
+        ("open", "077", None, "", 0o600),
+        ("open", "077", Some(0o644), "", 0o644),
+        ("db/password", "022", None, "", 0o600),
+        ("db/password", "022", Some(0o644), "", 0o600),
+        ("db/password", "022", Some(0o640), "", 0o640),
+        ("db/password", "077", None, "--mode 644", 0o644),
+    ] {
+        let _ = std::fs::remove_file(&output);
+        if let Some(present) = present {
+            std::fs::write(&output, "old").unwrap();
+            std::fs::set_permissions(&output, PermissionsExt::from_mode(present)).unwrap();
+        }
+        let cli = host.hivemind_command();
+        // The check also sees the mode of the temporary file.
+        let check = format!("test $(stat -c %a \"$HIVEMIND_FILE\") = {expected:o}");
+        let mut command = std::process::Command::new("sh");
+        command
+            .args(["-c", &format!("umask {umask} && exec \"$@\""), "sh"])
+            .arg(cli.get_program())
+            .args(cli.get_args())
+            .envs(
+                cli.get_envs()
+                    .filter_map(|(name, value)| Some((name, value?))),
+            )
+            .args(["watch", "--once", "--check", &check])
+            .args(options(key, more).split_whitespace());
+        let status = Process::spawn(&mut command).wait();
+        assert_eq!(
+            (status, mode()),
+            (Some(0), expected),
+            "{key} {umask} {present:?} {more}"
+        );
+    }
+
+    let options = options("open", "");
+    let _watcher = Watcher::start(&host, &Vec::from_iter(options.split_whitespace()));
+    wait_for_file(&host, "output", "1");
+    assert_eq!(mode(), 0o644);
+    run(&host, "kv protect open").success();
+    until(
+        || format!("the mode is {:o}", mode()),
+        || (mode() == 0o600).then_some(()),
+    );
 }

@@ -134,7 +134,7 @@ def label(site, name):
 
 def state_here(site):
     credentials = [(found["id"], found["grants"]) for found in json.loads(site.hivemind("credential", "list", "--json"))["credentials"]]
-    keys = json.loads(site.hivemind("kv", "list", "--json"))["records"]
+    keys = json.loads(site.hivemind("kv", "list", "--json", "--allow-partial"))["records"]
     return keys, credentials, {file.name: file.stat().st_mtime_ns for file in site.host_files.iterdir()}
 
 

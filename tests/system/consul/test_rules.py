@@ -50,7 +50,7 @@ def test_a_closed_table_opens_only_to_grants_on_its_paths(site):
     file = site.folder / "shop"
     file.write_text(shop["Authorization"].split()[1])
     voter.hivemind("stream", "create", "moved", "--table")
-    voter.hivemind("kv", "import", "--table", "moved", input=voter.hivemind("kv", "export", "--credential-file", file))
+    voter.hivemind("kv", "import", "--table", "moved", input=voter.hivemind("kv", "export", "shop/", "--credential-file", file))
     assert send(voter.ports.http, "GET", "/api/v1/kv/shop/a?table=moved").status == 403
 
 

@@ -55,6 +55,13 @@ class Conversation:
     async def list(self, prefix):
         return [shown(record) for record in await self.client.list(prefix)]
 
+    async def list_partial(self, prefix):
+        return [shown(record) for record in await self.client.list(prefix, allow_partial=True)]
+
+    async def watch_partial(self, prefix):
+        async for record in self.client.watch(prefix, allow_partial=True):
+            self.say(value=shown(record))
+
     async def watch(self, prefix):
         async for record in self.client.watch(prefix):
             self.say(value=shown(record))

@@ -59,6 +59,13 @@ class Conversation:
     def list(self, prefix):
         return [shown(record) for record in self.client.list(prefix)]
 
+    def list_partial(self, prefix):
+        return [shown(record) for record in self.client.list(prefix, allow_partial=True)]
+
+    def watch_partial(self, prefix):
+        for record in self.client.watch(prefix, allow_partial=True):
+            self.say(value=shown(record))
+
     def watch(self, prefix):
         for record in self.client.watch(prefix):
             self.say(value=shown(record))

@@ -28,6 +28,8 @@ enum Call {
     Delete([String; 1]),
     List([String; 1]),
     Watch([String; 1]),
+    ListPartial([String; 1]),
+    WatchPartial([String; 1]),
     Transaction(BTreeMap<String, u64>, BTreeMap<String, String>),
     Append(String, String, String),
     Consume(String, String),
@@ -113,12 +115,18 @@ fn shown(record: &Arc<Record>) -> Value {
 }
 
 async fn run(client: RegionClient, call: Call, story: &Conversation) -> Result<Value, ClientError> {
+    let client = match call {
+        Call::ListPartial(_) | Call::WatchPartial(_) => client.allow_partial(),
+        _ => client,
+    };
     Ok(match call {
         Call::Put(key, value) => json!(client.put(&key, bytes(&value)).await?),
         Call::Get([key]) => json!(client.get(&key).await?.as_ref().map(shown)),
         Call::Delete([key]) => json!(client.delete(&key).await?),
-        Call::List([prefix]) => client.list(&prefix).await?.iter().map(shown).collect(),
-        Call::Watch([prefix]) => {
+        Call::List([prefix]) | Call::ListPartial([prefix]) => {
+            client.list(&prefix).await?.iter().map(shown).collect()
+        }
+        Call::Watch([prefix]) | Call::WatchPartial([prefix]) => {
             let mut watcher = client.watch_keys(&prefix);
             loop {
                 watcher

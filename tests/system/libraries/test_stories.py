@@ -109,6 +109,49 @@ def test_a_revoked_credential_changes_nothing_and_loses_its_lock(site, client):
     assert failure_of(watch.next) == ("unauthorized", False)
 
 
+def watch_until_failure(watch):
+    """Another story can cause a gap, after which keys come again. None may seem deleted."""
+    while True:
+        assert watch.next()["value"] is not None
+
+
+@for_each_client
+def test_a_list_or_watch_fails_when_a_key_becomes_protected_unless_it_may_be_partial(site, client):
+    prefix = f"guarded/{client.name}/"
+    for name in ["open", "secret"]:
+        client("put", prefix + name, b"1")
+    watch, partial = client.begin("watch", prefix), client.begin("watch_partial", prefix)
+    assert watch.next() and partial.next()
+    site.tool("kv", "protect", prefix + "secret")
+    assert failure_of(watch_until_failure, watch) == ("forbidden", False)
+    for call in ["list", "list_stale", "watch"]:
+        assert failure_of(client, call, prefix) == ("forbidden", False)
+    assert client("list_partial", prefix) == client("list", prefix + "o") == [client("get", prefix + "open")]
+    revision = client("put", prefix + "open", b"2")
+    while partial.next()["revision"] != revision:
+        pass
+
+
+@for_each_client
+def test_a_list_or_watch_fails_when_its_grant_is_lost_unless_it_may_be_partial(site, client):
+    name, path = f"moved-{client.name}", f"moved/{client.name}"
+    grant = f"read global/kv/{path}"
+    secret = site.tool("credential", "create", name, "--grant", grant)
+    client("put", f"{path}/a", b"1")
+
+    def may_list():
+        with contextlib.suppress(Failure):
+            return client("list", f"{path}/", credential=secret)
+
+    until(may_list)
+    assert failure_of(client, "list", "moved/", credential=secret) == ("forbidden", False)
+    assert client("list_partial", "moved/", credential=secret) == client("list", f"{path}/")
+    watch = client.begin("watch", f"{path}/", credential=secret)
+    assert watch.next()
+    site.tool("credential", "set", name, "--revoke", grant, "--grant", "read global/kv/elsewhere")
+    assert failure_of(watch_until_failure, watch) == ("forbidden", False)
+
+
 @for_each_client
 def test_a_lock_and_an_instance_last_until_their_program_ends_them(site, client):
     name = f"lasting-{client.name}"

@@ -20,15 +20,6 @@ def test_python_reads_a_credential_that_windows_has_saved(cluster, tmp_path, enc
         assert client.get("saved").author == encoding
 
 
-def test_python_warns_of_a_list_that_omits_keys_without_a_grant(cluster, caplog):
-    credential = cluster.founder.hivemind("credential", "create", "narrow", "--grant", "read global/kv/granted")
-    with Client(str(cluster.founder.socket), credential=credential) as client:
-        client.list("granted/")
-        assert "no grant" not in caplog.text
-        assert client.list("other/") == []
-        assert "the list of 'other/' omits keys" in caplog.text
-
-
 def test_python_reports_wrong_settings_and_does_not_wait(endpoints):
     for given, credential in [([], None), ("eu1:6553", None), ("http://192.0.2.1:6553", "secret"), (endpoints, "\n")]:
         with pytest.raises(ValueError):

@@ -7,7 +7,7 @@
 use hivemind_types::wire::grants::Right;
 
 use super::access::{Access, AccessError};
-use super::key_rights::{KeyRights, covers, paths_with_prefix};
+use super::key_rights::{KeyRights, asks_for_marks, covers, paths_with_prefix};
 use crate::model::{StreamName, path_from_stored};
 
 /// The target of the log lines about reads of protected keys. Only the voter that responds knows
@@ -25,6 +25,8 @@ pub struct LeftOut {
     pub protected: Vec<String>,
     /// Whether the reader has grants only on some paths, and has asked for more.
     pub outside_grants: bool,
+    /// Names the first grant that the whole list needs. `None` if it is whole.
+    pub refusal: Option<AccessError>,
 }
 
 impl LeftOut {
@@ -40,12 +42,17 @@ impl LeftOut {
         protected: &[String],
     ) -> Result<Self, AccessError> {
         let rights = KeyRights::new(access, Right::Read, table.as_str(), Some(protected))?;
+        // Each reader gets the marks that concern it.
+        if asks_for_marks(prefix) {
+            return Ok(LeftOut::default());
+        }
         // A closed table leaves its reader only the paths in its grants, which the other field
         // says.
         let closed = paths_with_prefix(protected, prefix).filter(|path| !rights.allows(path));
         Ok(LeftOut {
             protected: closed.cloned().collect(),
             outside_grants: !rights.allows_folder(prefix),
+            refusal: rights.check_prefix(prefix).err(),
         })
     }
 

@@ -26,6 +26,19 @@ pub struct LeftOut {
     pub protected: Vec<String>,
     /// Whether the client has grants only on some paths, and has selected more.
     pub outside_grants: bool,
+    /// Names a grant that the client lacks, and how to add it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+impl LeftOut {
+    /// The error for a caller that has not asked for a partial result.
+    pub fn refusal(&self) -> String {
+        // A node of version 0.1.5 gives no reason.
+        let reason = self.reason.as_deref();
+        let reason = reason.unwrap_or("this client has no grant for some keys");
+        format!("{}: {reason}", crate::PARTIAL_RESULT)
+    }
 }
 
 /// An answer about many keys.
@@ -47,6 +60,7 @@ impl<T> Permitted<T> {
         let left_out = (!left_out.is_empty()).then_some(LeftOut {
             protected: left_out.protected,
             outside_grants: left_out.outside_grants,
+            reason: left_out.refusal.as_ref().map(ToString::to_string),
         });
         Permitted { answer, left_out }
     }

@@ -37,6 +37,10 @@ pub struct Entry {
     fields: JsonObject,
 }
 
+/// The maximum number of levels of objects and arrays in a new entry. Lists and templates add some
+/// levels, and common parsers stop at 128.
+const MAX_DEPTH: usize = 100;
+
 /// Why a text is not the JSON object of an entry. The caller is at fault.
 #[derive(Debug, PartialEq, Eq, Error)]
 pub enum EntryError {
@@ -49,6 +53,9 @@ pub enum EntryError {
     /// The text is JSON, but not an object.
     #[error("it is not a JSON object")]
     NotAnObject,
+    /// The JSON is nested too deeply.
+    #[error("it has more than {MAX_DEPTH} levels of objects and arrays; flatten it")]
+    TooDeep,
     /// A field is missing.
     #[error("the field `{field}` is missing; an example: {example}")]
     Missing {
@@ -104,7 +111,8 @@ impl Entry {
     /// Parses the object that a client has sent.
     ///
     /// # Errors
-    /// [`EntryError::NotJson`], [`EntryError::NotAnObject`] and [`EntryError::ReservedField`].
+    /// [`EntryError::NotJson`], [`EntryError::NotAnObject`], [`EntryError::TooDeep`] and
+    /// [`EntryError::ReservedField`].
     pub fn parse(text: &[u8]) -> Result<Self, EntryError> {
         let fields = JsonObject::parse(text).map_err(|error| match error {
             JsonObjectError::NotJson(error) => EntryError::NotJson {
@@ -112,7 +120,9 @@ impl Entry {
             },
             JsonObjectError::NotAnObject => EntryError::NotAnObject,
         })?;
-        if fields.contains(MEMBER) {
+        if fields.depth() > MAX_DEPTH {
+            Err(EntryError::TooDeep)
+        } else if fields.contains(MEMBER) {
             Err(EntryError::ReservedField)
         } else {
             Ok(Entry { fields })

@@ -46,6 +46,20 @@ impl JsonObject {
         Ok(JsonObject { fields })
     }
 
+    /// The number of levels of objects and arrays, including this object.
+    pub(super) fn depth(&self) -> usize {
+        let mut depth = 1;
+        let mut deepest = depth;
+        for json in self.fields.values() {
+            for_each_token(json, |token| {
+                depth += usize::from(is_start(token));
+                depth -= usize::from(is_end(token));
+                deepest = deepest.max(depth);
+            });
+        }
+        deepest
+    }
+
     /// Whether the object has a field.
     pub fn contains(&self, field: &str) -> bool {
         self.fields.contains_key(field)

@@ -218,6 +218,17 @@ impl ApiClient {
         self.read(get_request(path, JSON)).await
     }
 
+    /// Gets a list of the registry.
+    pub(crate) async fn get_entries<T: DeserializeOwned + Send>(
+        &self,
+        path: &str,
+    ) -> Result<std::collections::BTreeMap<String, T>, CliError> {
+        let list: Box<serde_json::value::RawValue> =
+            self.clone().with_exact_texts().get(path).await?;
+        super::json::parse_entries(list.get().as_bytes(), self.keeps_controls)
+            .map_err(|error| self.invalid_response(&error))
+    }
+
     /// Gets an object as a majority of the voters has it, even from a node that is behind. `None`
     /// if it does not exist.
     pub(crate) async fn find_latest<T: DeserializeOwned + Send>(

@@ -1,8 +1,11 @@
 //! Parses the JSON of a node, and makes its texts safe for a terminal.
 
+use std::collections::BTreeMap;
+
 use hivemind_core::printable::{Printable, is_control};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use serde_json::value::RawValue;
 
 /// Parses JSON, and stores the result. Code that takes this instead of a type parameter is compiled
 /// only once.
@@ -24,6 +27,19 @@ pub(super) fn parse<T: DeserializeOwned + Send>(
     let mut value = None;
     parse_with(json, keeps_controls, &mut store_in(&mut value))?;
     Ok(value.expect("the parser has succeeded"))
+}
+
+/// Parses a list of the registry, entry by entry. One entry can have all the levels that the parser
+/// accepts, so the list around it must not count.
+pub(crate) fn parse_entries<T: DeserializeOwned + Send>(
+    json: &[u8],
+    keeps_controls: bool,
+) -> Result<BTreeMap<String, T>, String> {
+    let entries: BTreeMap<String, Box<RawValue>> = parse(json, true)?;
+    entries
+        .into_iter()
+        .map(|(name, entry)| Ok((name, parse(entry.get().as_bytes(), keeps_controls)?)))
+        .collect()
 }
 
 /// Parses JSON from a node. Any member may have written the texts in it. Control characters are

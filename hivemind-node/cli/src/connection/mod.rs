@@ -5,7 +5,7 @@ mod credential_file;
 pub(crate) mod event_follower;
 mod failure;
 pub(crate) mod features;
-mod json;
+pub(crate) mod json;
 pub(crate) mod lite;
 pub(crate) mod pagination;
 pub(crate) mod server_address;

@@ -20,6 +20,7 @@ use serde_json::{Map, Value};
 use super::kv::read_content;
 use crate::command_tips;
 use crate::connection::client::ApiClient;
+use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, shortened};
@@ -59,7 +60,10 @@ pub enum AppSubcommand {
     },
     /// List the applications and their configurations
     #[command(after_help = "Example:\n  hivemind app list")]
-    List,
+    List {
+        #[command(flatten)]
+        partial: PartialArgs,
+    },
     /// Delete the configuration of an application. Exit status 1 if it does not exist
     #[command(after_help = "Example:\n  hivemind app delete dm")]
     Delete {
@@ -113,6 +117,8 @@ pub enum SrvSubcommand {
         /// Service
         #[arg(value_parser = EntryName::new)]
         service: Option<EntryName>,
+        #[command(flatten)]
+        partial: PartialArgs,
     },
     /// Remove a host of a service, or all its hosts. Exit status 1 if there are none
     #[command(after_help = "Example:\n  hivemind srv delete dm host1")]
@@ -176,7 +182,7 @@ pub(crate) async fn app(
         AppSubcommand::Put(args) => put_application(client, args, None, printer).await,
         AppSubcommand::Create(args) => put_application(client, args, Some(0), printer).await,
         AppSubcommand::Edit { name } => edit_application(client, name, printer).await,
-        AppSubcommand::List => list_applications(client, printer).await,
+        AppSubcommand::List { partial } => list_applications(client, *partial, printer).await,
         AppSubcommand::Delete { name } => delete_application(client, name, printer).await,
     }
 }
@@ -191,7 +197,9 @@ pub(crate) async fn srv(
         SrvSubcommand::Put(args) => put_host(client, args, None, printer).await,
         SrvSubcommand::Create(args) => put_host(client, args, Some(0), printer).await,
         SrvSubcommand::Edit { service, host } => edit_host(client, service, host, printer).await,
-        SrvSubcommand::List { service } => list_hosts(client, service.as_ref(), printer).await,
+        SrvSubcommand::List { service, partial } => {
+            list_hosts(client, service.as_ref(), *partial, printer).await
+        }
         SrvSubcommand::Delete { service, host } => {
             delete_host(client, service, host.as_ref(), printer).await
         }
@@ -430,8 +438,14 @@ impl EditedFile {
     }
 }
 
-async fn list_applications(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let applications: BTreeMap<String, Application> = client.get(&routes::applications()).await?;
+async fn list_applications(
+    client: &ApiClient,
+    partial: PartialArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let applications: BTreeMap<String, Application> = client
+        .get_entries(&partial.route(routes::applications()))
+        .await?;
     printer.data(&applications, |applications| {
         let row = |application: &Application| {
             let config = shortened(&application.config.to_string());
@@ -593,11 +607,13 @@ async fn has_site(client: &ApiClient) -> bool {
 async fn list_hosts(
     client: &ApiClient,
     service: Option<&EntryName>,
+    partial: PartialArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let Some(service) = service else {
-        let services: BTreeMap<String, RegisteredService> =
-            client.get(&routes::registered_services()).await?;
+        let services: BTreeMap<String, RegisteredService> = client
+            .get(&partial.route(routes::registered_services()))
+            .await?;
         if services.is_empty() {
             point_to_services("NAME", printer);
         }
@@ -610,8 +626,9 @@ async fn list_hosts(
             )
         });
     };
-    let hosts: BTreeMap<String, RegisteredHost> =
-        client.get(&routes::registered_service(service)).await?;
+    let hosts: BTreeMap<String, RegisteredHost> = client
+        .get_entries(&partial.route(routes::registered_service(service)))
+        .await?;
     if hosts.is_empty() {
         point_to_services(service.as_str(), printer);
     }

@@ -165,7 +165,10 @@ impl HostFiles {
         &self,
         texts: &mut BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, String>, CliError> {
-        let scratch_dir = tempfile::tempdir()
+        // A check can have a password.
+        let scratch_dir = tempfile::Builder::new()
+            .permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700))
+            .tempdir()
             .map_err(|error| failure("create a directory in", &std::env::temp_dir(), &error))?;
         let mut drafts = Vec::new();
         for (id, text) in texts.iter() {

@@ -75,18 +75,20 @@ class AsyncClient(BaseClient):
         return await self._calls.delete(key)
 
     @overload
-    async def list(self, prefix: str = "") -> Sequence[Record]: ...
+    async def list(self, prefix: str = "", *, allow_partial: bool = False) -> Sequence[Record]: ...
 
     @overload
-    async def list(self, prefix: str = "", *, allow_stale: bool) -> Listing: ...
+    async def list(self, prefix: str = "", *, allow_stale: bool, allow_partial: bool = False) -> Listing: ...
 
-    async def list(self, prefix: str = "", *, allow_stale: bool = False) -> Sequence[Record]:
-        """The keys with a prefix that this client may read, sorted."""
-        return await self._calls.list_keys(prefix, allow_stale)
+    async def list(self, prefix: str = "", *, allow_stale: bool = False, allow_partial: bool = False) -> Sequence[Record]:
+        """The keys with a prefix, sorted. If this client may not read all of them, it raises `Denied`, unless you pass `allow_partial`."""
+        return await self._calls.list_keys(prefix, allow_stale, allow_partial)
 
-    def watch(self, prefix: str = "", *, allow_stale: bool = False, mark_listed: bool = False) -> AsyncIterator[Record]:
+    def watch(
+        self, prefix: str = "", *, allow_stale: bool = False, allow_partial: bool = False, mark_listed: bool = False
+    ) -> AsyncIterator[Record]:
         """For `async for`: the keys with a prefix, and then each change. It misses none, also if a timeout cancels `anext`."""
-        return self._calls.watch(prefix, allow_stale, mark_listed)
+        return self._calls.watch(prefix, allow_stale, allow_partial, mark_listed)
 
     def transaction(self) -> AsyncTransaction:
         """Begins a transaction: `await client.transaction().check("a", 17).put("a", "2").commit()`."""

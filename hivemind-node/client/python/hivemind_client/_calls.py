@@ -26,7 +26,7 @@ class Calls:
     table: str
 
     async def get(self, key: str, allow_stale: bool) -> Record | None:
-        return await self.connection.call(self._keys(key, allow_stale).get)
+        return await self.connection.call(self._keys(key, allow_stale, allow_partial=False).get)
 
     async def put(self, key: str, value: str | bytes, ttl: float | None) -> int:
         lifetime = None if ttl is None else duration(ttl)
@@ -44,12 +44,12 @@ class Calls:
             return False
         return True
 
-    async def list_keys(self, prefix: str, allow_stale: bool) -> Listing:
-        records, _ = await self.connection.call(self._keys(prefix, allow_stale).read)
+    async def list_keys(self, prefix: str, allow_stale: bool, allow_partial: bool) -> Listing:
+        records, _ = await self.connection.call(self._keys(prefix, allow_stale, allow_partial).read)
         return records
 
-    def watch(self, prefix: str, allow_stale: bool, mark_listed: bool) -> Watch:
-        return Watch(self._keys(prefix, allow_stale), mark_listed)
+    def watch(self, prefix: str, allow_stale: bool, allow_partial: bool, mark_listed: bool) -> Watch:
+        return Watch(self._keys(prefix, allow_stale, allow_partial), mark_listed)
 
     def lease(self, name: str, ttl: float, holder: str | None) -> Lease:
         return Lease(self.connection, Contender(self.region, name, holder or socket.gethostname(), ttl))
@@ -83,5 +83,5 @@ class Calls:
     async def _change(self, request: Request) -> httpx.Response:
         return await self.connection.call(lambda: self.connection.change(request))
 
-    def _keys(self, prefix: str, allow_stale: bool) -> Keys:
-        return Keys(self.connection, self.region, self.table, prefix, allow_stale)
+    def _keys(self, prefix: str, allow_stale: bool, allow_partial: bool) -> Keys:
+        return Keys(self.connection, self.region, self.table, prefix, allow_stale, allow_partial)

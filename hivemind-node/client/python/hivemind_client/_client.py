@@ -99,24 +99,30 @@ class Client(BaseClient):
         return run(self._calls.delete(key))
 
     @overload
-    def list(self, prefix: str = "") -> Sequence[Record]: ...
+    def list(self, prefix: str = "", *, allow_partial: bool = False) -> Sequence[Record]: ...
 
     @overload
-    def list(self, prefix: str = "", *, allow_stale: bool) -> Listing: ...
+    def list(self, prefix: str = "", *, allow_stale: bool, allow_partial: bool = False) -> Listing: ...
 
-    def list(self, prefix: str = "", *, allow_stale: bool = False) -> Sequence[Record]:
-        """The keys with a prefix that this client may read, sorted. `allow_stale` is as for `get`, and the result has `stale` too."""
-        return run(self._calls.list_keys(prefix, allow_stale))
+    def list(self, prefix: str = "", *, allow_stale: bool = False, allow_partial: bool = False) -> Sequence[Record]:
+        """The keys with a prefix, sorted. `allow_stale` is as for `get`, and the result has `stale` too.
 
-    def watch(self, prefix: str = "", *, allow_stale: bool = False, mark_listed: bool = False) -> Iterator[Record]:
+        It raises `Denied` if the grants do not cover the whole prefix, or a protected path in it. `allow_partial` omits such keys instead.
+        """
+        return run(self._calls.list_keys(prefix, allow_stale, allow_partial))
+
+    def watch(
+        self, prefix: str = "", *, allow_stale: bool = False, allow_partial: bool = False, mark_listed: bool = False
+    ) -> Iterator[Record]:
         """The keys with a prefix, and then each change. It continues after a failure, and misses no change.
 
         If the table has dropped changes meanwhile, the differences follow instead, and the first has `follows_gap`.
+        Like `list`, it raises `Denied` without `allow_partial`, also if it loses a grant later, or a key becomes protected.
 
         With `allow_stale`, the first listing can be from the node's cache, as for `get`. The changes since then follow when there is a
         quorum. With `mark_listed`, a record with `ends_listing` and an empty subject follows that listing, even if there are no keys.
         """
-        watch = self._calls.watch(prefix, allow_stale, mark_listed)
+        watch = self._calls.watch(prefix, allow_stale, allow_partial, mark_listed)
         while True:
             yield run(watch.next())
 

@@ -1,18 +1,23 @@
 """Reads keys, and follows their changes."""
 
 import logging
+import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Any, TypeVar
 
 from ._connection import WAIT, Connection, Request, segment
-from ._errors import Conflict, Unavailable
+from ._errors import Conflict, Denied, Unavailable
 from ._records import Listing, Record, record_of
 
 T = TypeVar("T")
 
 PAGE = 1000
+#: While changes arrive, a watch checks this often that it still gets all of them. In seconds.
+GRANT_CHECK_INTERVAL = 1
+#: A list after this key is empty, but the node still checks it.
+LAST_KEY = "\U0010ffff"
 
 
 @dataclass(frozen=True)
@@ -24,6 +29,8 @@ class Keys:
     prefix: str
     #: Whether the node's cache may respond if there is no quorum.
     allow_stale: bool
+    #: Whether a list may omit the keys for which the client has no grant.
+    allow_partial: bool
 
     async def get(self) -> Record | None:
         return await self._with_fallback(self._get)
@@ -51,16 +58,14 @@ class Keys:
 
     async def _read(self, stale: bool) -> tuple[Listing, int]:
         query: dict[str, str | int | None] = {"prefix": self.prefix, "limit": PAGE}
-        page = await self._page(query, stale)
-        if "left_out" in page:
-            logging.getLogger("hivemind").warning("the list of %r omits keys for which this client has no grant", self.prefix)
+        page = await self._list(query, stale)
         revision = page["revision"]
         # Only a voter has former revisions.
         wanted: int | None = None if stale else revision
         found = page["records"]
         while "next" in page:
             try:
-                page = await self._page(query | {"after": page["next"], "revision": wanted}, stale)
+                page = await self._list(query | {"after": page["next"], "revision": wanted}, stale)
             except Conflict:
                 if wanted is None:
                     raise
@@ -72,6 +77,19 @@ class Keys:
         listing = Listing(record_of(fields, stale=stale) for fields in found)
         listing.stale = stale
         return listing, revision
+
+    async def check_grants(self) -> None:
+        """Raises `Denied` if a list would be partial now, and that is not allowed."""
+        if not self.allow_partial:
+            await self._list({"prefix": self.prefix, "after": LAST_KEY}, True)
+
+    async def _list(self, query: dict[str, str | int | None], stale: bool) -> Any:
+        page = await self._page(query, stale)
+        if "left_out" in page and not self.allow_partial:
+            # A node of version 0.1.5 gives no reason.
+            reason = page["left_out"].get("reason", "this client has no grant for some keys")
+            raise Denied(f"the result would be partial, which needs `allow_partial`: {reason}", "forbidden")
+        return page
 
     async def _page(self, query: dict[str, str | int | None], stale: bool) -> Any:
         query = query | {"region": self.region, "table": self.table, "consistency": "local" if stale else None}
@@ -102,6 +120,7 @@ class Watch(AsyncIterator[Record]):
         #: Those of the last listing, whose later pages can be newer than its position.
         self._listed: dict[str, int] = {}
         self._follows_gap = False
+        self._grants_checked = time.monotonic()
 
     async def __anext__(self) -> Record:
         return await self.next()
@@ -126,6 +145,10 @@ class Watch(AsyncIterator[Record]):
             self._position = None
             self._follows_gap = True
             return
+        # The region only omits the changes of keys whose grant the client has lost, so the watch would fall silent.
+        if not page["records"] or time.monotonic() - self._grants_checked >= GRANT_CHECK_INTERVAL:
+            await self._keys.check_grants()
+            self._grants_checked = time.monotonic()
         for record in map(record_of, page["records"]):
             if record.subject.startswith(self._keys.prefix) and record.revision > self._listed.get(record.subject, 0):
                 self._ready.append(record)

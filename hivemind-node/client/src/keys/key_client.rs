@@ -4,17 +4,12 @@ use std::sync::Arc;
 
 use crate::error::Refused as _;
 use crate::later::{
-    CredentialTie, Entries, EntryQuery, LeftOut, MemberTie, Outcome, PROTECTED, SESSIONS_TABLE,
-    Session, SessionCommand, SessionId, Transaction,
+    CredentialTie, Entries, EntryQuery, MemberTie, Outcome, SESSIONS_TABLE, Session,
+    SessionCommand, SessionId, Transaction,
 };
 use crate::sending::{Link, Requests};
-use crate::{
-    ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection, RegionClient, Revision,
-    StreamName, SubjectFilter,
-};
-use hivemind_records::access::AccessRules;
+use crate::{ClientError, Consistency, NodeSide as _, RegionClient, Revision, StreamName};
 use hivemind_records::internal::{Refusal, requests};
-use hivemind_types::wire::feature::SESSIONS;
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::retry::has_records_3;
@@ -70,40 +65,6 @@ impl KeyClient<'_> {
             Err(error) if is_about_sessions && error.is_missing_stream() => Ok(Entries::default()),
             entries => entries,
         }
-    }
-
-    /// What this client does not get in a list of the keys with a prefix. It also works without the
-    /// feature.
-    pub async fn left_out(
-        &self,
-        table: &StreamName,
-        prefix: &str,
-        consistency: Consistency,
-    ) -> Result<LeftOut, ClientError> {
-        let view = self.node.view().ok_or(ClientError::Unavailable)?;
-        let mut paths = Vec::new();
-        let mut pages = KeyPages::new(
-            RecordSelection::new(table.clone(), SubjectFilter::all()).with_prefix(PROTECTED),
-        );
-        while view.cluster_state.has_feature(SESSIONS) && !pages.is_complete() {
-            let marks = self
-                .region
-                .page(&pages.next_query(u32::MAX), consistency)
-                .await?;
-            paths.extend(
-                marks
-                    .records
-                    .iter()
-                    .filter_map(|mark| mark.subject.as_str().strip_prefix(PROTECTED))
-                    .map(str::to_owned),
-            );
-            pages.advance(&marks);
-        }
-        let rules = AccessRules::of(&view.cluster_state).for_region(self.region.region());
-        let access = rules
-            .access(view.node, self.region.credential())
-            .ok_or(ClientError::Unavailable)?;
-        LeftOut::of(&access, table, prefix, &paths).map_err(|error| Refusal::from(error).into())
     }
 
     /// The credential that owns the sessions of this client.

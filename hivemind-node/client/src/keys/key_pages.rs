@@ -10,7 +10,7 @@ use crate::Records;
 pub struct RecordSelection {
     pub(crate) stream: StreamName,
     pub(crate) filter: SubjectFilter,
-    prefix: String,
+    pub(crate) prefix: String,
     after: Option<Subject>,
 }
 
@@ -56,6 +56,19 @@ impl RecordSelection {
         filters
             .find(SubjectFilter::is_short)
             .unwrap_or_else(SubjectFilter::all)
+    }
+
+    /// The longest text with which all selected keys start. `None` if the filter names one key,
+    /// which a region refuses instead of omitting it.
+    pub(crate) fn common_prefix(&self) -> Option<&str> {
+        let of_filter = self.filter.prefix('/');
+        if of_filter == self.filter.as_str() {
+            None
+        } else if of_filter.len() > self.prefix.len() {
+            Some(of_filter)
+        } else {
+            Some(&self.prefix)
+        }
     }
 
     pub(crate) fn changes(&self, from: ReadStart, limit: u32, wait: bool) -> Query {

@@ -3,6 +3,7 @@
 pub(crate) mod fenced_transaction;
 pub(crate) mod key_client;
 pub(crate) mod key_pages;
+pub(crate) mod partial_lists;
 pub(crate) mod stale_reads;
 pub(crate) mod transaction;
 
@@ -13,6 +14,7 @@ use hivemind_records::DEFAULT_TABLE;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use self::partial_lists::require_whole;
 use crate::sending::Requests as _;
 use crate::{
     ClientError, Consistency, KeyPages, NewRecord, Record, RecordSelection, RegionClient, Revision,
@@ -164,8 +166,7 @@ impl RegionClient {
         Ok(written.count > 0)
     }
 
-    /// The keys with a prefix that this client may read, sorted. A long list is read in pages,
-    /// between which keys can change.
+    /// The keys with a prefix, sorted. A long list is read in pages, between which keys can change.
     ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
@@ -178,7 +179,7 @@ impl RegionClient {
     /// ```
     ///
     /// # Errors
-    /// [`ClientError`].
+    /// [`ClientError`], also if the list would be [partial](Self::allow_partial).
     pub async fn list(&self, prefix: &str) -> Result<Vec<Arc<Record>>, ClientError> {
         self.list_pages(prefix, Consistency::Latest).await
     }
@@ -188,12 +189,16 @@ impl RegionClient {
         prefix: &str,
         consistency: Consistency,
     ) -> Result<Vec<Arc<Record>>, ClientError> {
-        let mut pages = KeyPages::new(
-            RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix),
-        );
+        let selection =
+            RecordSelection::new(self.table(), SubjectFilter::all()).with_prefix(prefix);
+        let mut pages = KeyPages::new(selection.clone());
         let mut keys = Vec::new();
         while !pages.is_complete() {
             let page = self.page(&pages.next_query(PAGE), consistency).await?;
+            // Over HTTP, the page itself says what it lacks.
+            if self.http().is_none() {
+                require_whole(self, &selection, &page).await?;
+            }
             pages.advance(&page);
             keys.extend(page.records);
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
-use hivemind_api::{FAIL_FAST, STALE_SINCE};
+use hivemind_api::{ALLOW_PARTIAL, FAIL_FAST, STALE_SINCE};
 use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written};
 use hivemind_records::{
     ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart,
@@ -49,7 +49,7 @@ impl Link for HttpClient {
         query: &'a Query,
         consistency: Consistency,
     ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
-        Box::pin(self.answer(&client.region, query, consistency))
+        Box::pin(self.answer(client, query, consistency))
     }
 }
 
@@ -123,6 +123,7 @@ impl HttpClient {
                     max_attempts: Some(*max_attempts),
                     max_pending: Some(*max_pending),
                     from: start.map(start_text),
+                    force: false,
                 };
                 let path = routes::consumer(stream, consumer).in_region(region);
                 self.send(&path.put().json(&body))
@@ -278,10 +279,11 @@ impl HttpClient {
 
     async fn answer(
         &self,
-        region: &str,
+        client: &RegionClient,
         query: &Query,
         consistency: Consistency,
     ) -> Result<DatedReply, ClientError> {
+        let region = &*client.region;
         let consistency = consistency_text(consistency);
         let get = async |path: Route| {
             let mut request = path.with("consistency", consistency).get();
@@ -308,7 +310,9 @@ impl HttpClient {
                     .with_optional("after", after.as_ref())
                     .with("limit", limit))
                 .await?;
-                key_page(&response)
+                // A node of version 0.1.5 takes one key for a prefix.
+                let is_one_key = filter.prefix('/') == filter.as_str();
+                key_page(&response, client.allows_partial || is_one_key)
             }
             Query::Records {
                 stream,
@@ -322,6 +326,15 @@ impl HttpClient {
                     .with("filter", filter);
                 let path = path.with("from", start_text(*from)).with("limit", limit);
                 let path = if *wait { path.waiting(WAIT) } else { path };
+                if client.allows_partial
+                    && matches!(from, ReadStart::Oldest | ReadStart::After(Revision(0)))
+                {
+                    match get(path.clone().with(ALLOW_PARTIAL, true)).await {
+                        // A node of version 0.1.5 does not know the parameter, and always allows it.
+                        Err(error) if error.kind() == ApiErrorKind::BadQuery => {}
+                        response => return record_page(&response?),
+                    }
+                }
                 let response = get(path).await?;
                 record_page(&response)
             }
@@ -487,12 +500,21 @@ fn stale_since(response: &ApiResponse) -> Option<Timestamp> {
         .map(|seconds| Timestamp(seconds * 1000))
 }
 
-fn key_page(response: &ApiResponse) -> Result<DatedReply, ClientError> {
+fn key_page(response: &ApiResponse, allows_partial: bool) -> Result<DatedReply, ClientError> {
+    let page: model::Permitted<model::KeyPage> = parse(response)?;
+    if let Some(left_out) = page.left_out
+        && !allows_partial
+    {
+        return Err(ClientError::rejected(
+            ApiErrorKind::Forbidden,
+            left_out.refusal(),
+        ));
+    }
     let model::KeyPage {
         records,
         revision,
         next,
-    } = parse(response)?;
+    } = page.answer;
     let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
     Ok(DatedReply {
         reply: Reply::Page(Page {

@@ -170,7 +170,8 @@ impl WatchCursor {
         }
     }
 
-    pub(crate) fn selection(&self) -> &RecordSelection {
+    /// The records that the reader wants.
+    pub fn selection(&self) -> &RecordSelection {
         &self.selection
     }
 

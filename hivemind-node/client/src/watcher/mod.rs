@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use hivemind_records::internal::{Query, Refusal, requests};
 use hivemind_records::{ReadStart, Record, Revision, StreamName, SubjectFilter};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use self::cursor::{WatchCursor, has_news};
 use crate::chunks::PageReader;
 use crate::keys::key_pages::RecordSelection;
+use crate::keys::partial_lists::require_whole;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 
@@ -20,6 +21,8 @@ const WATCH_BATCH: u32 = 1_000;
 /// A cache starts with pages of this many records, and returns to them after a failure. A link that
 /// breaks often may never carry a larger one.
 const FIRST_PAGE: u32 = 16;
+/// While changes arrive, a watcher of keys checks this often that it still gets all of them.
+const GRANT_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 impl RegionClient {
     /// Whether the region has reached a revision. If not, that is from elsewhere, and a wait for
@@ -54,7 +57,8 @@ impl RegionClient {
     }
 
     /// Follows the keys with a prefix: first all that exist, and then each change. It continues
-    /// after a failure, and misses no change.
+    /// after a failure, and misses no change. It fails as soon as it would be
+    /// [partial](Self::allow_partial).
     ///
     /// If the table has dropped changes meanwhile, all keys come again. Like the first ones, they
     /// begin with [`Records::has_gap`].
@@ -86,6 +90,8 @@ impl RegionClient {
             pieces: None,
             allows_stale: false,
             is_stale: false,
+            has_listed: false,
+            grants_checked: None,
         }
     }
 
@@ -138,6 +144,10 @@ pub struct RecordWatcher {
     /// Whether the pages of the present list may be from the cache.
     allows_stale: bool,
     is_stale: bool,
+    /// Whether it has listed keys, so the stream is a table.
+    has_listed: bool,
+    /// When it has last checked that its client may read all selected keys.
+    grants_checked: Option<Instant>,
 }
 
 impl RecordWatcher {
@@ -155,6 +165,8 @@ impl RecordWatcher {
             pieces: None,
             allows_stale: false,
             is_stale: false,
+            has_listed: false,
+            grants_checked: None,
             is_position_known: !matches!(from, ReadStart::After(_)),
         }
     }
@@ -218,6 +230,7 @@ impl RecordWatcher {
     /// Waits for the next records, but not for long. `None`: there are none.
     async fn poll(&mut self) -> Result<Option<Records>, ClientError> {
         let answer = self.read().await?;
+        self.check_grants(&answer).await?;
         if self.cursor.is_listing() {
             // Also an empty page, because it ends the list.
             return Ok(self.cursor.advance(answer));
@@ -232,6 +245,29 @@ impl RecordWatcher {
             return Ok(None);
         }
         Ok(self.cursor.advance(answer).filter(has_news))
+    }
+
+    /// Fails if a response may lack keys. A region only omits the changes of keys whose grant the
+    /// client has lost, so the watcher would fall silent.
+    async fn check_grants(&mut self, answer: &Records) -> Result<(), ClientError> {
+        let selection = self.cursor.selection();
+        self.has_listed |= self.cursor.is_listing();
+        let is_table = self.has_listed || selection.stream == self.client.table();
+        let is_due = match self.grants_checked {
+            Some(checked) if !self.cursor.is_listing() => {
+                let is_idle = answer.records.is_empty();
+                is_table && (is_idle || checked.elapsed() >= GRANT_CHECK_INTERVAL)
+            }
+            // Over HTTP, a list says what it lacks, and the node checks a read from the start.
+            _ => self.client.http().is_none(),
+        };
+        if is_due {
+            require_whole(&self.client, selection, answer).await?;
+        }
+        if is_due || self.grants_checked.is_none() {
+            self.grants_checked = Some(Instant::now());
+        }
+        Ok(())
     }
 
     /// Sends the next query. A position that the region has never reached is a gap.
@@ -316,7 +352,9 @@ impl TableWatcher {
         position: Option<Revision>,
     ) -> Self {
         let from = position.map_or(ReadStart::Oldest, ReadStart::After);
-        let mut watcher = RecordWatcher::new(client.clone(), table, filter, from);
+        // A cache has no protected keys. Each of its readers is checked.
+        let client = client.clone().allow_partial();
+        let mut watcher = RecordWatcher::new(client, table, filter, from);
         if position.is_none() {
             watcher.cursor.list(Consistency::Stale);
         }

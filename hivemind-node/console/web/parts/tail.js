@@ -24,7 +24,7 @@ export function tail(signal, stream, query, convert, kept = 500) {
     position = Object.assign(position, { from: record.revision });
     if (item !== undefined && items.unshift(item) > kept) items.pop();
   };
-  const source = follow(signal, () => v1(["streams", stream, "records"], position), {
+  const source = follow(signal, () => v1(["streams", stream, "records"], { ...position, allow_partial: "true" }), {
     open: () => (isOpen = true),
     record: add,
     removed: add,

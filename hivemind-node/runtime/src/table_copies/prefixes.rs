@@ -92,8 +92,9 @@ impl CopyPrefixes {
         if let Some(parts) = self.registry_parts() {
             return parts.covers(query, is_offline);
         }
+        let marks = &PROTECTED[..PROTECTED.len() - 1];
         let is_inside = |text: &str| {
-            text.starts_with(PROTECTED) || self.0.iter().any(|prefix| text.starts_with(prefix))
+            text.starts_with(marks) || self.0.iter().any(|prefix| text.starts_with(prefix))
         };
         match query {
             _ if self.is_all() => true,

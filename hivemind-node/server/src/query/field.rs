@@ -96,6 +96,16 @@ pub(crate) const LIMIT: Field<usize> = Field {
     default: || usize::from(MAX_PAGE),
 };
 
+pub(crate) const ALLOW_PARTIAL: Field<bool> = Field {
+    parameter: Parameter::in_query(
+        hivemind_api::ALLOW_PARTIAL,
+        "Skip the keys for which the client has no grant, instead of returning status 403. A page of keys always skips them, and has `left_out`.",
+        &[Flag],
+    ),
+    parse: |text| choice(text, [("false", false), ("true", true)]),
+    default: || false,
+};
+
 pub(crate) const CHECKED: Field<bool> = Field {
     parameter: Parameter::in_query(
         "checked",

@@ -265,6 +265,9 @@ impl Deliverer {
         // ensures that it finds this one.
         let (records, mut watcher) = self
             .region
+            .clone()
+            // A host with grants on some paths delivers the hooks in these.
+            .allow_partial()
             .list_and_watch(table(), WebHook::all(None))
             .await?;
         self.hooks = records

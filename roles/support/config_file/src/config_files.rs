@@ -84,6 +84,15 @@ impl ConfigFiles {
         self
     }
 
+    /// Changes the [mode](OutputFile::mode) of a file for the next installations. With `None`, the
+    /// file keeps its own.
+    ///
+    /// # Panics
+    /// There is no file with this index.
+    pub fn set_mode(&mut self, index: usize, mode: Option<u32>) {
+        self.installation.files[index].mode = mode;
+    }
+
     /// Like [`ConfigFile::install`](crate::ConfigFile::install), with a content and a result for
     /// each file.
     ///

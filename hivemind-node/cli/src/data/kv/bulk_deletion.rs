@@ -10,9 +10,10 @@ use hivemind_core::printable::Printable;
 use serde_json::json;
 
 use super::Table;
-use super::protection::{listed, note_left_out};
+use super::protection::{check_left_out, listed, note_left_out};
+use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
-use crate::terminal::input::{confirm, is_at_terminal};
+use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 
 /// The maximum number of [`Neighbors`] that are kept for a note.
@@ -108,13 +109,15 @@ impl Table {
     pub(super) async fn preview_many(
         &self,
         prefix: Option<&str>,
+        partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        let selection = self.selection(prefix, printer).await?;
+        let selection = partial.route(self.selection(prefix, printer).await?);
         let mut keys = Vec::new();
         let left_out = self
             .visit_selected(&selection, |key| keys.push(key))
             .await?;
+        check_left_out(left_out.as_ref(), partial, printer)?;
         printer.data(&json!({ "keys": keys, "count": keys.len() }), |_| {
             keys.iter()
                 .map(|key| format!("{}\n", Printable(key)))
@@ -125,7 +128,6 @@ impl Table {
             neighbors.add(key);
         }
         neighbors.note(printer);
-        note_left_out(left_out.as_ref(), printer);
         printer.note(&format!(
             "this would delete {}; nothing was changed",
             counted(keys.len() as u64, "key")
@@ -141,22 +143,21 @@ impl Table {
             .await
     }
 
-    /// Names what a user may not expect, and asks on a terminal. Scripts have always run the
-    /// command without a prompt.
+    /// Names what a user may not expect, and asks for confirmation.
     async fn announce(
         &self,
         selection: &Route,
         prefix: Option<&str>,
         is_confirmed: bool,
+        partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        let asks = !is_confirmed && is_at_terminal();
         let mut neighbors = Neighbors::of(prefix);
-        if !asks && !neighbors.are_possible() {
+        if is_confirmed && !neighbors.are_possible() {
             return Ok(());
         }
         // A script may delete millions of keys. One page of names is enough for the note.
-        if !asks {
+        if is_confirmed {
             match self.names_with_prefix(prefix.unwrap_or_default()).await {
                 Ok(folder) => {
                     for name in &folder.names {
@@ -174,9 +175,12 @@ impl Table {
             count += 1;
             neighbors.add(&key);
         };
-        self.visit_selected(selection, note_key).await?;
+        let left_out = self.visit_selected(selection, note_key).await?;
+        if !is_confirmed {
+            check_left_out(left_out.as_ref(), partial, printer)?;
+        }
         neighbors.note(printer);
-        if asks && count > 0 {
+        if !is_confirmed && count > 0 {
             printer.note(&format!(
                 "this deletes {} of the table {}; --dry-run lists them",
                 counted(count, "key"),
@@ -192,10 +196,11 @@ impl Table {
         &self,
         prefix: Option<&str>,
         is_confirmed: bool,
+        partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        let selection = self.selection(prefix, printer).await?;
-        self.announce(&selection, prefix, is_confirmed, printer)
+        let selection = partial.route(self.selection(prefix, printer).await?);
+        self.announce(&selection, prefix, is_confirmed, partial, printer)
             .await?;
         let request = selection.delete();
         let mut count = 0;

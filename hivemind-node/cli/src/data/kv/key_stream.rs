@@ -1,4 +1,4 @@
-//! Opens the event stream of some keys, and says which of them the client may not read.
+//! Opens the event stream of some keys, and checks that the client may read all of them.
 
 use std::time::Duration;
 
@@ -6,8 +6,9 @@ use hivemind_api::model::{KeyEntries, LeftOut, Permitted};
 use hivemind_client::EventSource;
 use tokio::time::timeout;
 
-use super::protection::note_left_out;
+use super::protection::check_left_out;
 use crate::connection::client::{ApiClient, with_parameter};
+use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -18,18 +19,18 @@ const OFFLINE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct KeyStream<'a> {
     client: &'a ApiClient,
     path: &'a str,
-    /// A single key is refused, but a list omits the keys without a grant.
-    is_list: bool,
+    /// `None` if the stream cannot be partial, as that of a single key.
+    partial: Option<PartialArgs>,
     /// What the user knows to be omitted.
     left_out: Option<LeftOut>,
 }
 
 impl<'a> KeyStream<'a> {
-    pub(crate) fn new(client: &'a ApiClient, path: &'a str, is_list: bool) -> Self {
+    pub(crate) fn new(client: &'a ApiClient, path: &'a str, partial: Option<PartialArgs>) -> Self {
         KeyStream {
             client,
             path,
-            is_list,
+            partial,
             left_out: None,
         }
     }
@@ -58,16 +59,15 @@ impl<'a> KeyStream<'a> {
         }
     }
 
-    /// Only a page says what a list omits. It also has the refusal for a protected directory, where
-    /// a node of version 0.1.4 just ends the stream.
+    /// Only a page says what a list omits. A node of version 0.1.5 does not refuse a partial stream.
     async fn check_grants(&mut self, path: &str, printer: &Printer) -> Result<(), CliError> {
-        if !self.is_list {
+        let Some(partial) = self.partial else {
             return Ok(());
-        }
+        };
         let first = with_parameter(path, "limit=1");
         match self.client.get::<Permitted<KeyEntries>>(&first).await {
             Ok(page) if page.left_out != self.left_out => {
-                note_left_out(page.left_out.as_ref(), printer);
+                check_left_out(page.left_out.as_ref(), partial, printer)?;
                 self.left_out = page.left_out;
                 Ok(())
             }

@@ -3,6 +3,7 @@
 mod bulk_deletion;
 mod key_names;
 mod key_stream;
+pub(crate) mod partial;
 mod protection;
 mod purge;
 mod transaction;
@@ -31,11 +32,12 @@ use serde_json::json;
 pub(crate) use self::key_names::restore_key;
 use self::key_names::with_written_key;
 pub(crate) use self::key_stream::KeyStream;
-use self::protection::note_left_out;
-pub(crate) use self::protection::{is_in_path, listed};
+use self::protection::check_left_out;
+pub(crate) use self::protection::{is_in_path, is_protected};
 use super::record_output::{print_received, record_line, value_text};
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::follow;
+use crate::data::kv::partial::PartialArgs;
 use crate::ensure::EnsureArgs;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, json_text, shortened};
@@ -98,6 +100,8 @@ Example:
         /// Key prefix. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
+        #[command(flatten)]
+        partial: PartialArgs,
     },
     /// Delete a key, or all with a prefix. Exit status 1 if a single key does not exist
     #[command(
@@ -120,9 +124,11 @@ Example:
         /// Only print the keys that would be deleted
         #[arg(long, conflicts_with = "if_revision")]
         dry_run: bool,
-        /// Do not ask before many keys are deleted. It asks only on a terminal
+        /// Confirm the deletion with --prefix or --all
         #[arg(long)]
         yes: bool,
+        #[command(flatten)]
+        partial: PartialArgs,
     },
     /// Delete a key, and erase all its values from the history and the disks. Also for a key that
     /// is deleted already
@@ -158,6 +164,8 @@ Example:
         /// writes
         #[arg(long)]
         allow_stale: bool,
+        #[command(flatten)]
+        partial: PartialArgs,
     },
     /// Set the keys in a file of `hivemind kv export` or `consul kv export`. Other keys stay, and
     /// equal ones keep their revisions
@@ -207,6 +215,8 @@ Example:
         /// Key prefix. Default: all keys
         #[arg(default_value = "", hide_default_value = true)]
         prefix: String,
+        #[command(flatten)]
+        partial: PartialArgs,
     },
 }
 
@@ -233,7 +243,7 @@ pub(crate) async fn run(
             .get(key, printer)
             .await
             .map_err(|error| with_written_key(error, key)),
-        KvSubcommand::List { prefix } => keys.list(prefix, printer).await,
+        KvSubcommand::List { prefix, partial } => keys.list(prefix, *partial, printer).await,
         KvSubcommand::Delete {
             key: Some(key),
             prefix: false,
@@ -249,18 +259,29 @@ pub(crate) async fn run(
         KvSubcommand::Delete {
             key: prefix,
             dry_run: true,
+            partial,
             ..
-        } => keys.preview_many(prefix.as_deref(), printer).await,
+        } => {
+            keys.preview_many(prefix.as_deref(), *partial, printer)
+                .await
+        }
         KvSubcommand::Delete {
-            key: prefix, yes, ..
-        } => keys.delete_many(prefix.as_deref(), *yes, printer).await,
+            key: prefix,
+            yes,
+            partial,
+            ..
+        } => {
+            keys.delete_many(prefix.as_deref(), *yes, *partial, printer)
+                .await
+        }
         KvSubcommand::Purge { key } => keys.purge(key, printer).await,
         KvSubcommand::History { key } => keys.history(key, printer).await,
         KvSubcommand::Rollback { key, to } => keys.rollback(key, *to, printer).await,
         KvSubcommand::Export {
             prefix,
             allow_stale,
-        } => keys.export(prefix, *allow_stale, printer).await,
+            partial,
+        } => keys.export(prefix, *allow_stale, *partial, printer).await,
         KvSubcommand::Import { file } => keys.import(file, printer).await,
         KvSubcommand::Transaction { file } => keys.transaction(file, printer).await,
         KvSubcommand::Protect {
@@ -281,7 +302,7 @@ pub(crate) async fn run(
             )
             .await
         }
-        KvSubcommand::Watch { prefix } => keys.watch(prefix, printer).await,
+        KvSubcommand::Watch { prefix, partial } => keys.watch(prefix, *partial, printer).await,
     }
 }
 
@@ -361,13 +382,21 @@ impl Table {
         &self,
         resource: Route,
         prefix: &str,
+        partial: PartialArgs,
         printer: &Printer,
         mut format: impl FnMut(&mut KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
         let path = resource.with("prefix", prefix);
-        let first: Permitted<KeyEntries> = self.client.get_exact_records(&path).await?;
-        note_left_out(first.left_out.as_ref(), printer);
-        let mut page = first.answer;
+        let mut left_out = None;
+        // A key can become protected between two pages.
+        let mut checked = |page: Permitted<KeyEntries>| {
+            if page.left_out != left_out {
+                check_left_out(page.left_out.as_ref(), partial, printer)?;
+                left_out = page.left_out;
+            }
+            Ok::<_, CliError>(page.answer)
+        };
+        let mut page = checked(self.client.get_exact_records(&path).await?)?;
         let mut revision = Some(page.revision);
         while printer.part(&format(&mut page)?)?
             && let Some(after) = &page.next
@@ -380,7 +409,7 @@ impl Table {
                     .await
                 {
                     Ok(next) => {
-                        page = next;
+                        page = checked(next)?;
                         continue;
                     }
                     Err(error) => printer.note(&format!(
@@ -389,17 +418,23 @@ impl Table {
                     )),
                 }
             }
-            page = self.client.get_exact_records(&path).await?;
+            page = checked(self.client.get_exact_records(&path).await?)?;
             revision = None;
         }
         Ok(())
     }
 
-    async fn list(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+    async fn list(
+        &self,
+        prefix: &str,
+        partial: PartialArgs,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let mut first = None;
         self.print_pages(
             routes::keys(&self.name),
             &self.checked_prefix(prefix, printer).await,
+            partial,
             printer,
             |page| {
                 for entry in &mut page.records {
@@ -506,10 +541,16 @@ impl Table {
         self.client.write_once(request).await
     }
 
-    async fn watch(&self, prefix: &str, printer: &Printer) -> Result<(), CliError> {
+    async fn watch(
+        &self,
+        prefix: &str,
+        partial: PartialArgs,
+        printer: &Printer,
+    ) -> Result<(), CliError> {
         let path =
             routes::keys(&self.name).with("prefix", self.checked_prefix(prefix, printer).await);
-        let mut keys = KeyStream::new(&self.client, &path, true);
+        let path = partial.route(path);
+        let mut keys = KeyStream::new(&self.client, &path, Some(partial));
         let open = async |after: &mut Option<String>| keys.open(after.as_deref(), printer).await;
         let print =
             |event: &ServerSentEvent| self.print_event(event, printer).map(ControlFlow::Continue);

@@ -9,6 +9,7 @@ use hivemind_records::internal::{ALL_KEYS, EXCEPTION, mark_of, marked_path};
 
 use super::Table;
 use crate::connection::features::require_feature;
+use crate::data::kv::partial::{self, PartialArgs};
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -28,6 +29,32 @@ pub(crate) fn listed(paths: &[String]) -> String {
 /// Whether a key is a path, or is below it.
 pub(crate) fn is_in_path(key: &str, path: &str) -> bool {
     key.len() >= path.len() && prefix_meets_path(key, path)
+}
+
+/// Whether one of these marked paths protects a key. The exceptions of a closed table are open.
+pub(crate) fn is_protected(key: &str, marked: &[String]) -> bool {
+    let is_exception = marked
+        .iter()
+        .filter_map(|path| path.strip_prefix(EXCEPTION))
+        .any(|path| is_in_path(key, path));
+    let protects = |path: &String| is_in_path(key, path) && !(is_exception && path == ALL_KEYS);
+    !key.starts_with(PROTECTED) && marked.iter().any(protects)
+}
+
+/// Says what a response omits. Without `--allow-partial`, that is an error.
+pub(super) fn check_left_out(
+    left_out: Option<&LeftOut>,
+    partial: PartialArgs,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if let Some(left_out) = left_out
+        && !partial.is_allowed
+    {
+        let refusal = partial::with_flag(&left_out.refusal());
+        return Err(CliError::Denied(Printable(&refusal).to_string()));
+    }
+    note_left_out(left_out, printer);
+    Ok(())
 }
 
 pub(super) fn note_left_out(left_out: Option<&LeftOut>, printer: &Printer) {
@@ -86,7 +113,7 @@ fn exception_steps(present: &[String], wanted: &[String]) -> Vec<StepBody> {
 
 impl Table {
     /// The protected paths that can have keys with this prefix.
-    pub(crate) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
+    pub(super) async fn protected_paths(&self, prefix: &str) -> Result<Vec<String>, CliError> {
         let first_page = routes::keys(&self.name).with("prefix", PROTECTED);
         let mut next = Some(first_page.clone());
         let mut paths = Vec::new();

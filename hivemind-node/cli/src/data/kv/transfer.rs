@@ -19,13 +19,15 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::protection::{is_in_path, listed};
+use super::protection::{is_in_path, is_protected, listed};
 use super::unchanged_keys::ImportedKey;
 use super::{Table, content_of};
 use crate::cluster::lock_out::hosts_aboard;
+use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, counted, json_text};
+use crate::terminal::private_output::make_stdout_private;
 
 /// The maximum size of a file. It is read and checked as a whole, before anything is written.
 const MAX_FILE_BYTES: u64 = 1 << 30;
@@ -220,6 +222,7 @@ impl Table {
         &self,
         prefix: &str,
         allow_stale: bool,
+        partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
         match self.keys_with_flags().await {
@@ -229,10 +232,13 @@ impl Table {
                     name: self.name.clone(),
                 };
                 let resource = local.keys_with_flags().await?;
-                local.print_export(resource, prefix, printer).await?;
+                local
+                    .print_export(resource, prefix, partial, printer)
+                    .await?;
             }
             resource => {
-                self.print_export(resource?, prefix, printer).await?;
+                self.print_export(resource?, prefix, partial, printer)
+                    .await?;
                 // Any page may have come from a replica, if the quorum was lost meanwhile.
                 if !self.client.has_read_stale() {
                     return Ok(());
@@ -289,6 +295,7 @@ impl Table {
         &self,
         resource: Route,
         prefix: &str,
+        partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
         let mut is_empty = true;
@@ -299,7 +306,11 @@ impl Table {
         let is_listed = |key: &str| {
             marked_path(key).is_some_and(|path| protected.iter().any(|known| known == path))
         };
-        self.print_pages(resource, &prefix, printer, |page| {
+        self.print_pages(resource, &prefix, partial, printer, |page| {
+            let is_secret = |entry: &KeyEntry| is_protected(&entry.record.subject, &protected);
+            if page.records.iter().any(is_secret) {
+                make_stdout_private()?;
+            }
             let mut text = String::new();
             let keys = page
                 .records
@@ -394,13 +405,13 @@ impl Table {
             printer.note(&format!("the file protects {}", listed(&paths)));
         }
         // Keys in the same request as their mark need no grant on its path yet.
-        let is_protected = |key: &ImportedKey| {
+        let is_marked = |key: &ImportedKey| {
             paths
                 .iter()
                 .any(|path| is_in_path(&key.record.subject, path))
         };
-        keys.sort_by_cached_key(|key| (path_of(key).is_none(), !is_protected(key)));
-        Ok(keys.partition_point(|key| path_of(key).is_some() || is_protected(key)))
+        keys.sort_by_cached_key(|key| (path_of(key).is_none(), !is_marked(key)));
+        Ok(keys.partition_point(|key| path_of(key).is_some() || is_marked(key)))
     }
 
     /// Only a transaction sets flags, and only a plain write sets a TTL.

@@ -327,6 +327,9 @@ async fn print(server: &ServerArgs, args: &CreateArgs, printer: &Printer) -> Res
     }
     let encryptor = args.encryption.encryptor(printer)?;
     let encrypted = encryptor.is_some();
+    if !encrypted {
+        crate::terminal::private_output::make_stdout_private()?;
+    }
     let mut source = args.source(server, printer)?;
     let backup = print_backup(&mut source, encryptor).await?;
     let Findings { missing, .. } = Findings::report(&backup, &source, printer)?;

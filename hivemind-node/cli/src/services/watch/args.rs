@@ -7,6 +7,7 @@ use clap::Args;
 use hivemind_core::duration_text::parse as parse_duration;
 
 use super::source::Source;
+use crate::data::kv::partial::PartialArgs;
 
 /// Arguments of `hivemind watch`.
 #[derive(Clone, Debug, Args)]
@@ -20,8 +21,8 @@ pub struct WatchArgs {
     /// files
     #[arg(long = "template", id = "template", value_name = "FILE")]
     pub templates: Vec<PathBuf>,
-    /// File to write, one for each template. It keeps its mode, owner, ACL and links. Default:
-    /// standard output
+    /// File to write, one for each template. It keeps its owner, ACL and links. Default: standard
+    /// output
     #[arg(
         long = "output",
         id = "output",
@@ -30,7 +31,7 @@ pub struct WatchArgs {
     )]
     pub outputs: Vec<PathBuf>,
     /// Mode of the files, such as 600: once for all, or once for each. Default: that of the file,
-    /// or 644 for a new one
+    /// or 644 less the umask. A file with a protected key gets 600 if it is new or world-readable
     #[arg(long = "mode", id = "mode", value_name = "MODE", requires = "output", value_parser = parse_mode)]
     pub modes: Vec<u32>,
     /// Shell command that tests the new file, $HIVEMIND_FILE, before it is installed. Several are
@@ -45,6 +46,8 @@ pub struct WatchArgs {
     /// drained
     #[arg(long)]
     pub all: bool,
+    #[command(flatten)]
+    pub partial: PartialArgs,
     /// Stop after the first output. The exit status tells whether it succeeded
     #[arg(long)]
     pub once: bool,

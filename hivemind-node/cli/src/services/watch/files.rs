@@ -6,44 +6,45 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use hivemind_api::key_escape::stored_key;
 use hivemind_atomic_file::follow_links;
 use hivemind_config_file::{ConfigFiles, InstallError, Installed, OutputFile, ShellCommand};
-use tokio::time::{sleep, timeout};
+use hivemind_records::internal::marked_path;
+use rustix::fs::Mode;
+use rustix::process::umask;
+use tokio::time::sleep;
 
 use super::args::WatchArgs;
-use super::rendering::Rendered;
-use crate::data::kv::{Table, is_in_path, listed};
+use super::followers::Lists;
+use super::rendering::{NoOutput, Rendered};
+use super::source::Source;
+use crate::data::kv::is_protected;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+use crate::terminal::private_output::{PRIVATE_MODE, is_public};
 use crate::value_parsers::is_standard_output;
 
 /// The time between two looks whether the files still exist.
 const LOST_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// How long the next update can wait for the list of protected paths. Without a majority of the
-/// voters, it does not come.
-const PROTECTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// The mode of a new file without protected keys, before the umask.
+const PUBLIC_MODE: u32 = 0o644;
 
 /// The outputs of all templates.
 pub(super) struct Files {
     files: Vec<File>,
     installer: ConfigFiles,
-    /// The table whose keys the templates read.
-    table: Table,
+    /// The mode of a new file without protected keys. `None` if the user has chosen the modes.
+    new_mode: Option<u32>,
 }
 
 struct File {
     template: PathBuf,
     path: PathBuf,
-    /// Whether its present content was looked at for protected values.
-    is_examined: bool,
-    /// The protected paths that a warning has named.
-    reported: BTreeSet<String>,
 }
 
 impl Files {
     pub(super) fn new(
         args: &WatchArgs,
-        table: Table,
         command: impl Fn(&String) -> ShellCommand,
     ) -> Result<Self, CliError> {
         check_arguments(args).map_err(CliError::Usage)?;
@@ -64,13 +65,14 @@ impl Files {
         let file = |(template, path): (&PathBuf, &PathBuf)| File {
             template: template.clone(),
             path: path.clone(),
-            is_examined: false,
-            reported: BTreeSet::new(),
         };
         Ok(Files {
             files: args.templates.iter().zip(&args.outputs).map(file).collect(),
             installer,
-            table,
+            new_mode: args
+                .modes
+                .is_empty()
+                .then(|| PUBLIC_MODE & !current_umask()),
         })
     }
 
@@ -89,6 +91,49 @@ impl Files {
         }
     }
 
+    /// Sets the modes for the next installation, unless the user has chosen them. They depend on
+    /// the protected paths, which become a source in `used`. So a file also becomes private if a
+    /// key is protected later.
+    pub(super) fn choose_modes(
+        &mut self,
+        rendered: &[Rendered],
+        lists: &Lists,
+        used: &mut BTreeSet<Source>,
+        printer: &Printer,
+    ) -> Result<(), NoOutput> {
+        let Some(new_mode) = self.new_mode else {
+            return Ok(());
+        };
+        let mut marked = Vec::new();
+        if rendered.iter().any(|rendered| !rendered.keys.is_empty()) {
+            let source = Source::marks();
+            used.insert(source.clone());
+            let marks = lists.get(&source).ok_or(NoOutput::WaitsFor(source))?;
+            let path_of = |mark: &String| marked_path(&stored_key(mark)).map(str::to_owned);
+            marked.extend(marks.keys().filter_map(path_of));
+        }
+        for (index, (file, rendered)) in self.files.iter().zip(rendered).enumerate() {
+            let is_secret = rendered.keys.iter().any(|key| is_protected(key, &marked));
+            let present = fs::metadata(&file.path).map(|found| found.mode() & 0o7777);
+            let mode = match (present, is_secret) {
+                (Ok(_), false) => None,
+                (Err(_), false) => Some(new_mode),
+                // Also if the file is deleted before the installation.
+                (Ok(mode), true) if !is_public(mode) => Some(mode),
+                (Ok(_), true) => {
+                    printer.note(&format!(
+                        "{} has a protected key, so it gets the mode 600; choose another with --mode",
+                        file.path.display()
+                    ));
+                    Some(PRIVATE_MODE)
+                }
+                (Err(_), true) => Some(PRIVATE_MODE),
+            };
+            self.installer.set_mode(index, mode);
+        }
+        Ok(())
+    }
+
     /// Installs the results of the [`templates`](Self::templates).
     pub(super) async fn install(
         &mut self,
@@ -104,7 +149,7 @@ impl Files {
                     .collect(),
             )
             .await;
-        for ((file, rendered), installed) in self.files.iter_mut().zip(rendered).zip(installed?) {
+        for ((file, rendered), installed) in self.files.iter().zip(rendered).zip(installed?) {
             if installed == Installed::Changed {
                 let remark = if rendered.text.is_empty() {
                     ", which is now empty"
@@ -112,47 +157,17 @@ impl Files {
                     ""
                 };
                 printer.note(&format!("updated {}{remark}", file.path.display()));
-                file.is_examined = false;
             }
         }
-        self.warn_of_protected_values(rendered, printer).await;
         Ok(())
     }
+}
 
-    /// Names the protected paths whose values are in a file that all users can read.
-    async fn warn_of_protected_values(&mut self, rendered: &[Rendered], printer: &Printer) {
-        let is_public =
-            |path: &Path| fs::metadata(path).is_ok_and(|found| found.mode() & 0o004 != 0);
-        let is_due = |(file, rendered): &(&mut File, &Rendered)| {
-            !file.is_examined && !rendered.keys.is_empty() && is_public(&file.path)
-        };
-        let due: Vec<_> = self.files.iter_mut().zip(rendered).filter(is_due).collect();
-        if due.is_empty() {
-            return;
-        }
-        // After an error, the next update asks again.
-        let Ok(Ok(protected)) = timeout(PROTECTION_TIMEOUT, self.table.protected_paths("")).await
-        else {
-            return;
-        };
-        for (file, rendered) in due {
-            file.is_examined = true;
-            let used = protected
-                .iter()
-                .filter(|path| rendered.keys.iter().any(|key| is_in_path(key, path)));
-            let new: Vec<String> = used
-                .filter(|path| file.reported.insert((*path).clone()))
-                .cloned()
-                .collect();
-            if !new.is_empty() {
-                printer.note(&format!(
-                    "warning: all users can read {}, which has protected values of {}; pass --mode 600 or --mode 640",
-                    file.path.display(),
-                    listed(&new)
-                ));
-            }
-        }
-    }
+/// The umask of this process. The only portable way to read it is to set it.
+fn current_umask() -> u32 {
+    let former = umask(Mode::RWXG | Mode::RWXO);
+    umask(former);
+    former.bits()
 }
 
 fn check_arguments(args: &WatchArgs) -> Result<(), String> {

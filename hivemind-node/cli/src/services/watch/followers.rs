@@ -124,9 +124,14 @@ impl Follower {
         let path = self
             .source
             .path(!args.templates.is_empty() || args.exec.is_some());
+        let partial = self.source.can_be_partial().then_some(args.partial);
+        let path = match partial {
+            Some(partial) => partial.path(path),
+            None => path,
+        };
         let client = &self.shared.client;
         let mut reconnection = Reconnection::new(client, &printer, RECONNECT_DELAYS);
-        let mut keys = KeyStream::new(client, &path, matches!(self.source, Source::Keys(_)));
+        let mut keys = KeyStream::new(client, &path, partial);
         let mut may_reopen = true;
         loop {
             let secret = client.secret();

@@ -43,7 +43,7 @@ pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), C
     // lines.
     let printer = Printer::new(args.templates.is_empty());
     let client = ApiClient::new(server, &printer)?;
-    let output = Output::new(args, client.clone())?;
+    let output = Output::new(args)?;
     let stuck = StuckReport::new(client.clone(), args, output.prints());
     let (followers, lists) = Followers::new(client, args);
     let service_manager = ServiceNotifier::from_environment();

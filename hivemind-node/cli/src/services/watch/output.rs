@@ -11,8 +11,6 @@ use super::files::Files;
 use super::followers::Lists;
 use super::rendering::{NoOutput, read_template, render};
 use super::source::{Items, Source};
-use crate::connection::client::ApiClient;
-use crate::data::kv::Table;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::is_standard_output;
@@ -34,7 +32,7 @@ pub(super) enum Output {
 
 impl Output {
     /// Also checks the templates.
-    pub(super) fn new(args: &WatchArgs, client: ApiClient) -> Result<Self, CliError> {
+    pub(super) fn new(args: &WatchArgs) -> Result<Self, CliError> {
         let command = |text: &String| {
             ShellCommand::from(text.as_str())
                 .time_limit(args.timeout)
@@ -60,7 +58,6 @@ impl Output {
             }),
             _ => Ok(Output::Files(Box::new(Files::new(
                 args,
-                Table::new(client, None),
                 command,
             )?))),
         }
@@ -137,13 +134,9 @@ impl Output {
             Output::Files(files) => {
                 // Each template asks for its sources, also if an earlier one waits.
                 let rendered: Vec<_> = files.templates().map(render).collect();
-                files
-                    .install(
-                        &rendered.into_iter().collect::<Result<Vec<_>, _>>()?,
-                        printer,
-                    )
-                    .await
-                    .map_err(failed)
+                let rendered = rendered.into_iter().collect::<Result<Vec<_>, _>>()?;
+                files.choose_modes(&rendered, &lists, used, printer)?;
+                files.install(&rendered, printer).await.map_err(failed)
             }
         }
     }

@@ -13,9 +13,13 @@ use serde::de::Error as _;
 use serde_json::value::{RawValue, to_raw_value};
 
 use crate::connection::client::ApiClient;
+use crate::connection::json::parse_entries;
 use crate::data::kv::restore_key;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+
+/// The directory with the marks of the protected paths.
+const MARKS: &str = ".protected/";
 
 /// A list or object of the HTTP API that changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -98,6 +102,20 @@ impl FromStr for Source {
 }
 
 impl Source {
+    /// The marks of the protected paths.
+    pub(super) fn marks() -> Self {
+        Source::Keys(MARKS.to_owned())
+    }
+
+    /// Whether the node omits the items for which a reader has no grant.
+    pub(super) fn can_be_partial(&self) -> bool {
+        match self {
+            Source::Keys(prefix) => !prefix.starts_with(MARKS),
+            Source::Hosts(_) => true,
+            _ => false,
+        }
+    }
+
     pub(super) fn path(&self, shows_passwords: bool) -> String {
         match self {
             Source::Services => "/api/v1/services".to_owned(),
@@ -209,7 +227,8 @@ impl Source {
                 Item(RawValue::from_string(one_line)?),
             )]));
         }
-        let hosts: BTreeMap<String, RegisteredHost> = serde_json::from_slice(state)?;
+        let hosts: BTreeMap<String, RegisteredHost> =
+            parse_entries(state, true).map_err(serde_json::Error::custom)?;
         Ok(hosts
             .into_iter()
             .map(|(name, host)| (name, Item::of(&host)))

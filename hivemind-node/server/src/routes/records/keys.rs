@@ -8,8 +8,8 @@ use axum::response::Response;
 use hivemind_api::internal::ConsulSwitch;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
 use hivemind_client::internal::{PROBLEM_HOOK_KEYS, Query, requests};
-use hivemind_client::later::PROTECTED;
-use hivemind_client::{Consistency, Records};
+use hivemind_client::later::{LeftOut, PROTECTED};
+use hivemind_client::{Consistency, RecordSelection, Records};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter,
 };
@@ -132,21 +132,14 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
         filter: &query.filter,
     };
     let read = selected.page(query.after.clone(), query.limit);
-    let page = async {
-        let page = match query.revision {
-            Some(revision) => keys_at(&region, read, revision).await,
-            None => region.records(&read).await,
-        }?;
-        // The page counts while the other query is on its way, and is converted only if there is
-        // memory for it.
-        request.reserve(bytes_of(&page))?;
-        Ok::<_, ApiError>(page)
-    };
-    let (page, left_out) = tokio::join!(
-        page,
-        region.left_out(&query.table, selected.common_prefix())
-    );
-    let page = page?;
+    let page = match query.revision {
+        Some(revision) => keys_at(&region, read, revision).await,
+        None => region.records(&read).await,
+    }?;
+    // The page counts during the check, and is converted only if there is memory for it.
+    request.reserve(bytes_of(&page))?;
+    let through = query.revision.is_none().then_some(page.through);
+    let left_out = region.left_out(&selected.records(), through).await?;
     let next = if page.has_more {
         page.records.last().map(|last| last.subject.to_string())
     } else {
@@ -158,7 +151,7 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
             revision: page.through.0,
             next,
         },
-        left_out?,
+        left_out,
     );
     let json = request
         .app
@@ -202,10 +195,10 @@ async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Respons
         names: folder.names,
         next: folder.next,
     };
-    request.respond(
-        &view,
-        &Permitted::new(names, region.left_out(&query.table, &query.prefix).await?),
-    )
+    let selection =
+        RecordSelection::new(query.table.clone(), SubjectFilter::all()).with_prefix(&query.prefix);
+    let left_out = region.left_out(&selection, None).await?;
+    request.respond(&view, &Permitted::new(names, left_out))
 }
 
 /// The keys of a table that have a prefix and match a filter.
@@ -227,13 +220,8 @@ impl SelectedKeys<'_> {
         }
     }
 
-    /// A text with which all these keys start.
-    fn common_prefix(&self) -> &str {
-        if self.prefix.is_empty() {
-            self.filter.prefix('/')
-        } else {
-            self.prefix
-        }
+    fn records(&self) -> RecordSelection {
+        RecordSelection::new(self.table.clone(), self.filter.clone()).with_prefix(self.prefix)
     }
 }
 
@@ -275,6 +263,7 @@ route_query! {
         table: StreamName = TABLE,
         prefix: String = PREFIX,
         filter: Option<SubjectFilter> = EXPLICIT_FILTER,
+        allows_partial: bool = ALLOW_PARTIAL,
     }
 }
 
@@ -321,9 +310,12 @@ async fn delete_keys(
         keys.truncate(first_left);
         more = true;
     }
-    let left_out = region
-        .left_out(&query.table, selected.common_prefix())
-        .await?;
+    let left_out = if query.allows_partial {
+        region.left_out(&selected.records(), None).await?
+    } else {
+        region.check_list(&selected.records(), None).await?;
+        LeftOut::default()
+    };
     let mut deleted = DeletedKeys::new(0, more);
     // An earlier attempt may have deleted the keys. Then the region has its result.
     if !keys.is_empty() || request.retry.is_some() {

@@ -36,7 +36,6 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use tokio::time::timeout;
 
 pub(super) use self::waiting::Waiting;
 use crate::api_error::ApiError;
@@ -68,7 +67,10 @@ impl<'a> RegionAccess<'a> {
         );
         let client = match &request.credential {
             Some(credential) => clients.of_node.clone().with_credential(&credential.secret),
-            None => clients.of_user.clone(),
+            None if matches!(request.client, ClientAddr::Unix(_)) || request.app.is_demo => {
+                clients.of_user.clone()
+            }
+            None => clients.of_user.clone().for_anonymous(),
         };
         RegionAccess {
             request,
@@ -103,17 +105,56 @@ impl<'a> RegionAccess<'a> {
         RegionAccess { purpose, ..self }
     }
 
-    /// What the client may not read of the keys that start with `prefix`.
-    async fn left_out(&self, table: &StreamName, prefix: &str) -> Result<LeftOut, ApiError> {
-        let keys = KeyClient {
+    /// Lets the client skip the keys for which it has no grant, if it has asked for that.
+    pub(super) fn allow_partial(mut self, is_allowed: bool) -> Self {
+        if is_allowed {
+            self.client = self.client.allow_partial();
+        }
+        self
+    }
+
+    pub(super) fn key_client(&self) -> KeyClient<'_> {
+        KeyClient {
             node: &self.request.app.handle,
             region: self.client.clone(),
-        };
-        let read = self.unless_offline(
-            self.consistency(),
-            Box::pin(keys.left_out(table, prefix, self.consistency())),
-        );
+        }
+    }
+
+    /// The revision up to which the protected paths must be known for a response. `through` is that
+    /// of a page of current keys.
+    fn needed_revision(&self, through: Option<Revision>) -> Revision {
+        match (through, self.consistency()) {
+            _ if self.request.stale_since.get().is_some() => Revision(0),
+            (Some(through), _) => through,
+            (None, Consistency::Stale) => Revision(0),
+            (None, Consistency::Latest) => Revision(u64::MAX),
+        }
+    }
+
+    /// What the client has not got of the selected keys.
+    async fn left_out(
+        &self,
+        selection: &RecordSelection,
+        through: Option<Revision>,
+    ) -> Result<LeftOut, ApiError> {
+        let keys = self.key_client();
+        let read =
+            keys.left_out_of_page(selection, self.needed_revision(through), self.consistency());
+        let read = self.unless_offline(self.consistency(), Box::pin(read));
         self.in_time(read, ClientError::Unavailable).await
+    }
+
+    /// Refuses a request that would skip some of the selected keys, unless the client
+    /// [allows that](Self::allow_partial).
+    async fn check_list(
+        &self,
+        selection: &RecordSelection,
+        through: Option<Revision>,
+    ) -> Result<(), ApiError> {
+        let keys = self.key_client();
+        let check = keys.check_list(selection, self.needed_revision(through));
+        let check = self.unless_offline(self.consistency(), Box::pin(check));
+        self.in_time(check, ClientError::Unavailable).await
     }
 
     /// Ends a read with a quorum early if this host is offline, and the client then takes older
@@ -158,23 +199,7 @@ impl<'a> RegionAccess<'a> {
         let app = &self.request.app;
         let mut _turn = None;
         if self.request.slot.is_stream() {
-            let turn = timeout(
-                app.settings.limits.request_timeout,
-                app.watcher_reads.acquire(),
-            )
-            .await;
-            let has_quorum = || {
-                app.handle
-                    .view()
-                    .is_some_and(|view| !view.condition.degraded)
-            };
-            _turn = Some(turn.map_err(|_| {
-                api_error(if has_quorum() {
-                    ClientError::Busy
-                } else {
-                    ClientError::Unavailable
-                })
-            })?);
+            _turn = Some(app.watcher_turn().await.map_err(api_error)?);
         }
         timeouts::wait_for(app, call)
             .await
@@ -191,12 +216,7 @@ impl<'a> RegionAccess<'a> {
                 .read(&self.client, query, consistency),
         );
         let read = timeouts::wait_for(&self.request.app, self.unless_offline(consistency, read));
-        // The number of connections limits the memory of request bodies.
-        let page = if self.request.body.is_empty() {
-            self.request.wait_yielding_slot(read).await
-        } else {
-            read.await
-        };
+        let page = read.await;
         page.unwrap_or(Err(ClientError::Busy)).map_err(api_error)
     }
 

@@ -28,6 +28,7 @@ route_query! {
         after: Option<Subject> = AFTER_KEY,
         revision: Option<Revision> = AT_REVISION,
         limit: usize = LIMIT,
+        allows_partial: bool = ALLOW_PARTIAL,
     }
 }
 
@@ -37,5 +38,13 @@ route_query! {
         from: Option<Start> = FROM,
         filter: SubjectFilter = FILTER,
         limit: usize = LIMIT,
+        allows_partial: bool = ALLOW_PARTIAL,
+    }
+}
+
+route_query! {
+    /// A list of the registry.
+    pub(crate) struct PartialQuery {
+        allows_partial: bool = ALLOW_PARTIAL,
     }
 }

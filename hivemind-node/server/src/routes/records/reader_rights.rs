@@ -1,12 +1,17 @@
 //! Notices that the reader of a stream has lost a permission. A region omits the keys that a reader
 //! may not see, so an open stream would only fall silent.
 
+use std::time::Duration;
+
 use hivemind_core::ids::Digest256;
 use hivemind_core::regions::StreamName;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_runtime::NodeHandle;
 
 use crate::request::context::RequestContext;
+
+/// The time between two comparisons during a long poll.
+const INTERVAL: Duration = Duration::from_secs(3);
 
 /// Follows the permissions of one reader on one stream.
 pub(super) struct ReaderRights {
@@ -29,6 +34,16 @@ impl ReaderRights {
             credential,
             region: request.options.region.as_str().to_owned(),
             stream,
+        }
+    }
+
+    /// Waits until the permissions [have narrowed](Self::have_narrowed).
+    pub(super) async fn until_narrowed(&mut self) {
+        loop {
+            tokio::time::sleep(INTERVAL).await;
+            if self.have_narrowed() {
+                return;
+            }
         }
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
 use hivemind_api::rfc3339;
-use hivemind_client::internal::{Query, Requests as _};
+use hivemind_client::internal::{Query, Requests as _, require_whole};
 use hivemind_client::{
     ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor,
 };
@@ -71,7 +71,7 @@ pub(super) async fn start_table(
     let resumed_from = last_event_id(request)?;
     let from = resumed_from.filter(|revision| *revision > Revision(0));
     start(
-        request,
+        &RegionAccess::new(request).allow_partial(query.allows_partial),
         selection,
         from.map_or(ReadStart::Newest, ReadStart::After),
         resumed_from,
@@ -94,7 +94,8 @@ pub(super) async fn start_log(
     let from = last_event_id(request)?
         .map(|id| Start::Position(ReadStart::After(id)))
         .or(query.from);
-    let from = RegionAccess::new(request)
+    let region = RegionAccess::new(request).allow_partial(query.allows_partial);
+    let from = region
         .position(
             &selection.stream,
             from.unwrap_or(Start::Position(ReadStart::Newest)),
@@ -104,24 +105,24 @@ pub(super) async fn start_log(
         ReadStart::After(revision) => Some(revision),
         ReadStart::Oldest | ReadStart::Newest => None,
     };
-    start(request, selection, from, resumed_from, None).await
+    start(&region, selection, from, resumed_from, None).await
 }
 
 async fn start(
-    request: &RequestContext,
+    region: &RegionAccess<'_>,
     selection: Selection,
     from: ReadStart,
     resumed_from: Option<Revision>,
     keys: Option<&KeysQuery>,
 ) -> Result<Response, ApiError> {
+    let request = region.request;
     let view = request.view()?;
-    let region = RegionAccess::new(request);
     let rights = ReaderRights::new(request, selection.stream.clone());
     // Responds to invalid requests with an error, and finds the position of this response.
     let first = region.read_first(&selection, from).await?;
     request.reserve(memory_of(&first))?;
     if let Some(keys) = keys {
-        check_list(&region, &selection, &keys.prefix).await?;
+        refuse_protected_folder(region, &selection, &keys.prefix).await?;
     }
     let needs_list = keys.is_some() && from == ReadStart::Newest;
     let client = region.client.clone();
@@ -133,6 +134,7 @@ async fn start(
         .records()
         .with_prefix(prefix.as_deref().unwrap_or_default())
         .after_key(after_key);
+    region.check_list(&wanted, Some(first.through)).await?;
     let cursor = WatchCursor::new(wanted, from);
     let response = event_stream::start(request, |writer| {
         let follower = Follower {
@@ -153,7 +155,7 @@ async fn start(
 
 /// Refuses a client that may not list the keys in a protected directory. A query for changes only
 /// omits them, and after the response has begun, it can no longer have a status.
-async fn check_list(
+async fn refuse_protected_folder(
     region: &RegionAccess<'_>,
     selection: &Selection,
     prefix: &str,
@@ -243,10 +245,15 @@ impl Follower {
         let query = Query::from(self.cursor.query(BATCH_SIZE as u32, !is_behind));
         let consistency = self.cursor.consistency();
         let read = || async {
-            match is_behind {
+            let page = match is_behind {
                 true => Box::pin(self.reads.read(&self.client, &query, consistency)).await,
                 false => self.client.page(&query, consistency).await,
+            }?;
+            // A new protection causes a gap. The client must not take its keys for deleted.
+            if page.has_gap || self.cursor.is_listing() {
+                require_whole(&self.client, self.cursor.selection(), &page).await?;
             }
+            Ok::<_, ClientError>(page)
         };
         self.writer
             .read_within_budget(read, |read| read.as_ref().map_or(0, memory_of))

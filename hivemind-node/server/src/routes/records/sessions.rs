@@ -13,7 +13,9 @@ use hivemind_client::internal::FencedTransaction;
 use hivemind_client::later::{
     Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Value,
 };
-use hivemind_client::{ClientError, NodeSide as _, Revision, StreamName, Subject};
+use hivemind_client::{
+    ClientError, NodeSide as _, RecordSelection, Revision, StreamName, Subject, SubjectFilter,
+};
 use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 
 use super::queries::{LifetimeQuery, TableQuery};
@@ -292,8 +294,10 @@ async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Respo
         next: next.map(|key| key.to_string()),
     };
     let left_out = if is_prefix {
+        let selection =
+            RecordSelection::new(query.table.clone(), SubjectFilter::all()).with_prefix(text);
         RegionAccess::new(request)
-            .left_out(&query.table, text)
+            .left_out(&selection, query.revision.is_none().then_some(through))
             .await?
     } else {
         LeftOut::default()

@@ -15,6 +15,7 @@ use hivemind_core::wire::access::Right;
 use hivemind_core::wire::feature::RECORDS_2;
 
 use super::queries::{LifetimeQuery, RecordsQuery};
+use super::reader_rights::ReaderRights;
 use super::{
     KEY_PATTERN, RegionAccess, Selection, Waiting, api_error, bad_path, entity_tag, gap,
     record_json, record_stream, retries,
@@ -342,7 +343,7 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
     if request.wants_stream() {
         return record_stream::start_log(request, query, name).await;
     }
-    let region = RegionAccess::new(request);
+    let region = RegionAccess::new(request).allow_partial(query.allows_partial);
     let selection = Selection {
         stream: name,
         filter: query.filter.clone(),
@@ -358,12 +359,23 @@ async fn records(request: &RequestContext, query: &RecordsQuery) -> Result<Respo
     // gap.
     let waiting = Waiting::start(request, async { true }).await?;
     let mut page = region.read_first(&selection, from).await?;
+    // A watcher of a prefix continues with a wider filter, and checks its own keys. It gets a gap
+    // when a protection changes.
+    if matches!(from, ReadStart::Oldest | ReadStart::After(Revision(0))) {
+        region
+            .check_list(&selection.records(), Some(page.through))
+            .await?;
+    }
     if page.records.is_empty() && !page.has_gap {
         let mut cursor = selection.cursor_after(page.through);
-        match waiting
-            .wait_for(request, cursor.wait(&region.client, selection.limit as u32))
-            .await
-        {
+        let mut rights = ReaderRights::new(request, selection.stream.clone());
+        let next = async {
+            tokio::select! {
+                next = cursor.wait(&region.client, selection.limit as u32) => Some(next),
+                () = rights.until_narrowed() => None,
+            }
+        };
+        match waiting.wait_for(request, next).await.flatten() {
             Some(next) => page = next.map_err(api_error)?,
             // Records of other subjects may have moved the position.
             None => page.through = cursor.position().unwrap_or(page.through),

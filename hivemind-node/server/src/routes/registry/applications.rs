@@ -15,7 +15,7 @@ use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Route};
 use crate::request::context::{RequestContext, bad_body};
-use crate::routes::records::queries::LifetimeQuery;
+use crate::routes::records::queries::{LifetimeQuery, PartialQuery};
 
 pub(crate) const ROUTES: &[Route] = &[
     read_entry::<BTreeMap<String, Application>>(
@@ -23,7 +23,9 @@ pub(crate) const ROUTES: &[Route] = &[
         "listApplications",
         "The configurations of all applications, by their names",
     )
-    .handled_by(|request| Box::pin(applications(request))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(applications(request, query))
+    })),
     write_entry::<Application>(
         Method::Post,
         "/app",
@@ -64,8 +66,11 @@ fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
     name(request, 0).map(EntryPath::Application)
 }
 
-async fn applications(request: &RequestContext) -> Result<Response, ApiError> {
-    let registry = RegistryAccess::new(request);
+async fn applications(
+    request: &RequestContext,
+    query: &PartialQuery,
+) -> Result<Response, ApiError> {
+    let registry = RegistryAccess::new(request).allow_partial(query.allows_partial);
     let list = registry.list("app/*").await?;
     let mut applications = JsonObject::default();
     for record in &list.records {

@@ -126,6 +126,14 @@ impl<'a> RegistryAccess<'a> {
         }
     }
 
+    /// Lets lists skip the entries for which the client has no grant, if it has asked for that.
+    fn allow_partial(self, is_allowed: bool) -> Self {
+        RegistryAccess {
+            region: self.region.allow_partial(is_allowed),
+            ..self
+        }
+    }
+
     /// The record of a key. If the client waits, it does not have this record yet.
     async fn record(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
         let waiting = Waiting::for_key(&self.region, &self.table, key).await?;
@@ -236,6 +244,10 @@ impl<'a> RegistryAccess<'a> {
             list.through = pages.through().unwrap_or_default();
             list.records.extend(page.records);
             if pages.is_complete() {
+                let keys = self.region.key_client();
+                Box::pin(keys.check_registry_list(filter))
+                    .await
+                    .map_err(api_error)?;
                 list.through = self
                     .known_revision(filter)
                     .await

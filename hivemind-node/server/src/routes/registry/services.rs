@@ -21,7 +21,7 @@ use crate::query::parameter::{Parameter, Rule};
 use crate::query::route_query;
 use crate::request::context::{RequestContext, bad_body};
 use crate::request::response;
-use crate::routes::records::queries::LifetimeQuery;
+use crate::routes::records::queries::{LifetimeQuery, PartialQuery};
 
 /// The maximum number of records that a region writes at once.
 const MAX_BATCH: usize = 1_000;
@@ -38,7 +38,9 @@ pub(crate) const ROUTES: &[Route] = &[
         "listRegisteredServices",
         "The names of the hosts of all registered services",
     )
-    .handled_by(|request| Box::pin(registered_services(request))),
+    .handled(&WithQuery(|request, query| {
+        Box::pin(registered_services(request, query))
+    })),
     read_entry::<BTreeMap<String, RegisteredHost>>(
         "/srv/{registered}",
         "getRegisteredService",
@@ -101,8 +103,11 @@ fn path(request: &RequestContext) -> Result<EntryPath, ApiError> {
     })
 }
 
-async fn registered_services(request: &RequestContext) -> Result<Response, ApiError> {
-    let registry = RegistryAccess::new(request);
+async fn registered_services(
+    request: &RequestContext,
+    query: &PartialQuery,
+) -> Result<Response, ApiError> {
+    let registry = RegistryAccess::new(request).allow_partial(query.allows_partial);
     let Instances { list, is_amended } = registry
         .instances("srv/*/*", Box::pin(registry.list("srv/*/*")))
         .await?;
@@ -130,12 +135,13 @@ async fn registered_services(request: &RequestContext) -> Result<Response, ApiEr
 route_query! {
     struct ServiceQuery {
         shows_passwords: bool = PASSWORDS,
+        allows_partial: bool = ALLOW_PARTIAL,
     }
 }
 
 async fn service(request: &RequestContext, query: &ServiceQuery) -> Result<Response, ApiError> {
     let service = name(request, 0)?;
-    let registry = RegistryAccess::new(request);
+    let registry = RegistryAccess::new(request).allow_partial(query.allows_partial);
     let filter = format!("srv/{service}/*");
     let Instances { list, is_amended } = registry
         .instances(&filter, Box::pin(registry.list(&filter)))
