@@ -58,6 +58,7 @@ pub(crate) fn next_command(
         Rules::Sessions if has_feature(feature::RECORDS_3) => Some(Operation::BeginRules {
             rules: Rules::Records3,
         }),
+        Rules::Records3 if has_feature(feature::V0_2_0) => Some(Operation::BeginJobRules {}),
         _ => capacity
             .excess_history()
             .map(|bytes| Operation::TrimHistory { bytes }),

@@ -14,9 +14,10 @@ use crate::request::reply_parts::Loss;
 use crate::state::data::RegionData;
 use crate::state::streams::MAX_CONSUMER_BYTES;
 use crate::stream::Stream;
+use crate::stream::consumer::Trouble;
 use crate::stream::map::StreamMap;
 
-/// The maximum number of consumers with failed records that are reported as problems.
+/// The maximum number of problems of single consumers. One further problem stands for the others.
 const MAX_REPORTED_CONSUMERS: usize = 4;
 /// The maximum number of streams that have a problem of their own.
 const MAX_REPORTED_STREAMS: usize = 4;
@@ -106,22 +107,56 @@ pub(crate) fn list(data: &RegionData, capacity: &Capacity<'_>, name: &str) -> Ve
         );
         problems.push(Symptom::new(ProblemKind::Region, "consumers-full", message));
     }
-    let failing = data.streams.iter().flat_map(|(stream, found)| {
-        found
-            .consumers
-            .iter()
-            .map(move |(consumer, found)| (stream, consumer, found))
+    problems.extend(consumer_problems(&data.streams, name));
+    problems
+}
+
+fn consumer_problems(streams: &StreamMap, region: &str) -> Vec<Symptom> {
+    let mut troubles = streams.iter().flat_map(|(stream, found)| {
+        let troubles = found.consumer_troubles();
+        troubles.map(move |(consumer, trouble)| (stream, consumer, trouble))
     });
-    for (stream, consumer, _) in failing
-        .filter(|(_, _, consumer)| consumer.has_failed_records())
-        .take(MAX_REPORTED_CONSUMERS)
-    {
+    let mut problems = Vec::new();
+    for (stream, consumer, trouble) in troubles.by_ref().take(MAX_REPORTED_CONSUMERS) {
+        let names = format!("{stream} {consumer} --region {region}");
+        let (name, detail) = match trouble {
+            Trouble::Failed { is_full: false } => (
+                "failed-records",
+                format!("could not process some records; `hivemind consumer show {names}` lists them"),
+            ),
+            Trouble::Failed { is_full: true } => (
+                "failed-records",
+                format!(
+                    "has too many failed records, and takes no new ones; run `hivemind consumer retry {names}`"
+                ),
+            ),
+            Trouble::Stuck(revision) => (
+                "stuck-records",
+                format!(
+                    "fails again and again at record {revision}, and keeps trying; check its workers. To list \
+                     such records as failed, run `hivemind consumer set {names} --max-attempts 10`"
+                ),
+            ),
+            Trouble::Missed => (
+                "missed-records",
+                "misses records, because the limits of the stream remove them before they are done; start \
+                 its workers, raise the limits, or delete the consumer"
+                    .to_owned(),
+            ),
+        };
+        problems.push(Symptom::new(
+            ProblemKind::Region,
+            &format!("{name}/{stream}/{consumer}"),
+            format!("the consumer {consumer} of {stream} {detail}"),
+        ));
+    }
+    if troubles.next().is_some() {
         let message = format!(
-            "the consumer {consumer} of {stream} could not process some records; `hivemind consumer show {stream} {consumer} --region {name}` lists them"
+            "further consumers of the region {region} have unfinished records; `hivemind consumer list --region {region}` shows them"
         );
         problems.push(Symptom::new(
             ProblemKind::Region,
-            &format!("failed-records/{stream}/{consumer}"),
+            "further-consumers",
             message,
         ));
     }

@@ -106,12 +106,12 @@ pub struct ConsumerConfig {
 }
 
 impl Default for ConsumerConfig {
-    /// All records, 30 s, 10 attempts, and 1,000 records.
+    /// All records, 30 s, no limit of attempts, and 1,000 records.
     fn default() -> Self {
         ConsumerConfig {
             filter: SubjectFilter::all(),
             ack_timeout_ms: 30_000,
-            max_attempts: 10,
+            max_attempts: 0,
             max_pending: 1_000,
             secret: None,
         }

@@ -39,7 +39,7 @@ pub struct ConsumerStatus {
     pub lag: u64,
     /// How often the limits of the stream removed records before they were processed.
     pub gaps: u64,
-    /// The number of records that failed. Only the last 1,000 are counted.
+    /// The number of records that have used up their attempts.
     pub failed: u64,
 }
 

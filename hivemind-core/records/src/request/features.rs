@@ -44,6 +44,7 @@ pub(super) const TURN_CHANGES: &[&str] = &[
     feature::SESSIONS,
     RECORDS_2,
 ];
+pub(super) const JOB_RULES: &[&str] = &[feature::V0_2_0, RECORDS_3, feature::SESSIONS, RECORDS_2];
 
 /// The rules of a region, in the order in which features have added them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,10 +57,13 @@ pub enum Rules {
     Sessions,
     /// The feature `records-3`.
     Records3,
+    /// The feature `v0-2-0`: consumers forget no failed record. It has its own operation,
+    /// [`BeginJobRules`](super::Operation::BeginJobRules).
+    Jobs,
 }
 
 impl Rules {
-    /// The rules that a feature adds. `None` if it only adds requests.
+    /// The rules that the requests of a feature need. `None` if they work under all rules.
     pub(crate) fn of(feature: &str) -> Option<Rules> {
         match feature {
             RECORDS_2 => Some(Rules::Versions),

@@ -16,8 +16,8 @@ use super::access::{CredentialTie, MemberTie};
 use super::declaration::NeededRight::{Leader, On, OwnRules};
 use super::declaration::requests;
 use super::features::{
-    CHUNKS, CLOCK_JUMPS, CLOSED_TABLES, FENCES, NEW_CONSUMERS, NONE, QUEUE_CREDENTIALS, QUEUES,
-    Rules, SESSIONS, TURN_CHANGES, UP_TO_RECORDS_3, VERSIONS, closes_table,
+    CHUNKS, CLOCK_JUMPS, CLOSED_TABLES, FENCES, JOB_RULES, NEW_CONSUMERS, NONE, QUEUE_CREDENTIALS,
+    QUEUES, Rules, SESSIONS, TURN_CHANGES, UP_TO_RECORDS_3, VERSIONS, closes_table,
 };
 use super::queue::{QueueLength, QueuedBatch};
 use super::reply::Reply;
@@ -233,6 +233,12 @@ requests! {
     /// The region uses these rules and their format from now on.
     BeginRules { rules: Rules } -> () {
         wire: released, features: VERSIONS, right: Leader, retry: Idempotent
+    }
+
+    /// Like [`BeginRules`], for [`Rules::Jobs`]. It also removes the former default limit of
+    /// attempts from all consumers.
+    BeginJobRules {} -> () {
+        wire: 70, features: JOB_RULES, right: Leader, retry: Idempotent
     }
 
     /// Excludes the time since the last operation from all TTLs and timeouts.

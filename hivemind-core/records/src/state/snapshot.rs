@@ -19,6 +19,8 @@
 //! these. Both need the feature `v0-1-3`, and follow the queues.
 //!
 //! The [`SavedMarks`] and the [`FileIdentities`] can come before any of these formats.
+//!
+//! With the feature `v0-2-0`, format 15 is one byte before all that. It stands for [`Rules::Jobs`].
 
 use hivemind_types::error::SnapshotError;
 use hivemind_types::time::Timestamp;
@@ -34,7 +36,7 @@ use super::idempotency::Receipts;
 use super::protected_logs::ProtectedLogs;
 use super::revisions::Revisions;
 use super::run_table::RunTable;
-use super::run_table::turn_changes::{self, SavedMarks};
+use super::run_table::turn_changes::SavedMarks;
 use super::session_owners::SessionOwners;
 use super::sessions::{SessionTerms, Sessions};
 use super::streams::Streams;
@@ -47,6 +49,8 @@ use crate::stream::history::{History, HistoryHead};
 use crate::stream::map::StreamMap;
 use crate::stream::{KeyState, LocalState, Stream, StreamManifest};
 
+/// The newest version of the format.
+pub const JOB_RULES_VERSION: u8 = 15;
 /// The newest format that follows the [`FileIdentities`]. These have the next number.
 const VERSION: u8 = 12;
 const JUMPS_VERSION: u8 = 11;
@@ -142,10 +146,11 @@ pub(crate) fn encode_part(
             Rules::First => FIRST_VERSION,
             Rules::Versions => UPGRADED_VERSION,
             Rules::Sessions => SESSIONS_VERSION,
-            Rules::Records3 if has_jumps_or_credentials(region) => JUMPS_VERSION,
-            Rules::Records3 if region.queues.is_empty() => RECORDS_3_VERSION,
-            Rules::Records3 => QUEUES_VERSION,
+            _ if has_jumps_or_credentials(region) => JUMPS_VERSION,
+            _ if region.queues.is_empty() => RECORDS_3_VERSION,
+            _ => QUEUES_VERSION,
         };
+        encode_job_rules(region, bytes);
         SavedMarks::encode(&region.runs, bytes);
         bytes.push(version);
         encode_head(region, version, bytes);
@@ -180,10 +185,11 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
         Rules::First | Rules::Versions => MANIFEST_VERSION,
         // A repair can begin before the region has applied the command that begins the new rules.
         Rules::Sessions if !region.streams.has_unreadable_records() => SESSIONS_MANIFEST_VERSION,
-        Rules::Records3 if has_jumps_or_credentials(region) => VERSION,
-        Rules::Sessions | Rules::Records3 if region.queues.is_empty() => RECORDS_3_MANIFEST_VERSION,
-        Rules::Sessions | Rules::Records3 => QUEUES_MANIFEST_VERSION,
+        Rules::Records3 | Rules::Jobs if has_jumps_or_credentials(region) => VERSION,
+        _ if region.queues.is_empty() => RECORDS_3_MANIFEST_VERSION,
+        _ => QUEUES_MANIFEST_VERSION,
     };
+    encode_job_rules(region, bytes);
     SavedMarks::encode(&region.runs, bytes);
     FileIdentities::encode(&region.streams, bytes);
     bytes.push(version);
@@ -202,6 +208,7 @@ pub(crate) fn encode_manifest(region: &RegionData, files: &[FileId], bytes: &mut
 /// # Errors
 /// [`SnapshotError`] if the bytes are malformed, or of a newer version.
 pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError> {
+    take_job_rules(&mut bytes);
     SavedMarks::take(&mut bytes)?;
     FileIdentities::take(&mut bytes)?;
     if is_manifest(take_version(&mut bytes)?) {
@@ -209,6 +216,21 @@ pub fn files_of_snapshot(mut bytes: &[u8]) -> Result<Vec<FileId>, SnapshotError>
     } else {
         Ok(Vec::new())
     }
+}
+
+fn encode_job_rules(region: &RegionData, bytes: &mut Vec<u8>) {
+    if region.streams.rules() >= Rules::Jobs {
+        bytes.push(JOB_RULES_VERSION);
+    }
+}
+
+/// Whether a snapshot has these rules.
+fn take_job_rules(bytes: &mut &[u8]) -> bool {
+    let Some((&JOB_RULES_VERSION, rest)) = bytes.split_first() else {
+        return false;
+    };
+    *bytes = rest;
+    true
 }
 
 fn is_manifest(version: u8) -> bool {
@@ -229,7 +251,7 @@ fn take_version(bytes: &mut &[u8]) -> Result<u8, SnapshotError> {
         .filter(|version| (FIRST_VERSION..=VERSION).contains(version))
         .ok_or(SnapshotError::Version {
             found,
-            expected: turn_changes::VERSION,
+            expected: JOB_RULES_VERSION,
         })
 }
 
@@ -328,6 +350,7 @@ fn head(region: &RegionData) -> Head {
 /// # Errors
 /// [`SnapshotError`] if the bytes are not a valid region.
 pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
+    let has_job_rules = take_job_rules(&mut rest);
     let marks = SavedMarks::take(&mut rest)?;
     let identities = FileIdentities::take(&mut rest)?;
     let version = take_version(&mut rest)?;
@@ -346,6 +369,11 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     if version >= JUMPS_VERSION {
         queues.restore_credentials(take::<_, MAX_HEAD_BYTES>(&mut rest)?);
     }
+    if has_job_rules && !is_paced {
+        return Err(SnapshotError::Inconsistent(
+            "rules without the earlier ones",
+        ));
+    }
 
     let mut removals = removals.into_iter();
     let mut streams = StreamMap::default();
@@ -357,6 +385,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
             removals.next(),
         );
         stream.is_paced = is_paced;
+        stream.has_job_rules = has_job_rules;
         if is_manifest(version) {
             restore_manifest(&mut stream, version, &mut rest)?;
         }
@@ -380,6 +409,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
     let rules = match version {
         ..UPGRADED_VERSION => Rules::First,
         UPGRADED_VERSION..SESSIONS_VERSION => Rules::Versions,
+        _ if has_job_rules => Rules::Jobs,
         _ if is_paced => Rules::Records3,
         _ => Rules::Sessions,
     };

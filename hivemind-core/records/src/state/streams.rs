@@ -304,6 +304,7 @@ impl Streams {
         debug_assert!(!self.contains_key(&name), "a new stream replaces no other");
         let mut stream = Stream::new(config, self.revision(), self.rules >= Rules::Versions);
         stream.clock_jumps = self.clock_jumps.clone();
+        stream.has_job_rules = self.rules >= Rules::Jobs;
         if self.rules >= Rules::Records3 {
             stream.begin_pacing();
         }
@@ -355,8 +356,16 @@ impl Streams {
                 Rules::Versions => stream.history.head = HistoryHead::complete_from(stream.last),
                 Rules::Sessions => stream.begin_key_state(),
                 Rules::Records3 => stream.begin_pacing(),
+                Rules::Jobs => stream.begin_job_rules(),
                 Rules::First => {}
             }
+        }
+    }
+
+    /// Does nothing unless the region has the rules just before these.
+    pub(crate) fn begin_job_rules(&mut self) {
+        if self.rules == Rules::Records3 {
+            self.begin_rules(Rules::Jobs);
         }
     }
 
@@ -397,6 +406,11 @@ impl Streams {
         debug_assert!(
             self.values()
                 .all(|stream| stream.is_paced == (self.rules >= Rules::Records3)),
+            "each stream has the region's rules"
+        );
+        debug_assert!(
+            self.values()
+                .all(|stream| stream.has_job_rules == (self.rules >= Rules::Jobs)),
             "each stream has the region's rules"
         );
     }

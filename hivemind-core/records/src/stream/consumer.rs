@@ -7,6 +7,15 @@
 //! In an upgraded region, a consumer that has looked at all records is *caught up*: its cursor
 //! follows the end of the stream until a record matches. So records that it does not want are
 //! neither a lag nor a gap.
+//!
+//! # The rules for jobs
+//!
+//! With [`Rules::Jobs`](crate::request::Rules::Jobs), a consumer forgets no failed record. These
+//! count for [`MAX_TRACKED`], so at that limit it takes no new ones from the stream.
+//!
+//! Without a limit of attempts, records that always fail could take all the time of the readers. So
+//! in a log, a [stuck](super::pending::STUCK_ATTEMPTS) record only fills a delivery that the other
+//! records leave short, and the stuck records take turns.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -26,9 +35,11 @@ use crate::model::{
 use crate::request::error::unless_lost;
 use crate::storage::ReadError;
 
-/// The maximum number of failed records that a consumer lists. Older ones are forgotten.
-const MAX_FAILED: usize = 1_000;
-/// The maximum size of those in a response.
+/// Before the rules for jobs, a consumer forgets the oldest failed records above this number.
+const FORMER_MAX_FAILED: usize = 1_000;
+/// The default limit of attempts before these rules.
+const FORMER_MAX_ATTEMPTS: u32 = 10;
+/// The maximum size of the failed records in a response.
 const MAX_LISTED_BYTES: u64 = 1 << 20;
 /// The approximate size of a consumer without its records and its secret, in bytes.
 const CONSUMER_BYTES: u64 = 1_024;
@@ -51,6 +62,17 @@ pub(crate) struct DeliveryLimits {
     pub(crate) capacity: u64,
 }
 
+/// Why work of a consumer is not done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Trouble {
+    /// Records have used up their attempts. A consumer that `is_full` takes no new ones.
+    Failed { is_full: bool },
+    /// This record fails again and again.
+    Stuck(Revision),
+    /// The limits of the stream have removed records before they were done.
+    Missed,
+}
+
 /// What a consumer sees of its stream.
 #[derive(Clone, Copy)]
 pub(crate) struct Source<'a> {
@@ -61,6 +83,8 @@ pub(crate) struct Source<'a> {
     pub(crate) removed_through: Revision,
     pub(crate) separator: char,
     pub(crate) is_upgraded: bool,
+    pub(crate) has_job_rules: bool,
+    pub(crate) is_table: bool,
 }
 
 impl Source<'_> {
@@ -109,6 +133,14 @@ impl Consumer {
     pub(crate) fn configure(&mut self, config: ConsumerConfig) {
         let secret = config.secret.or_else(|| self.config.secret.take());
         self.config = ConsumerConfig { secret, ..config };
+    }
+
+    /// A stored consumer does not show whether its user has chosen the former default. Retrying is
+    /// the safe guess.
+    pub(crate) fn remove_former_limit(&mut self) {
+        if self.config.max_attempts == FORMER_MAX_ATTEMPTS {
+            self.config.max_attempts = 0;
+        }
     }
 
     /// A hash for the running digest. Its cost does not grow with the records.
@@ -204,20 +236,26 @@ impl Consumer {
     }
 
     /// Makes the records available again whose time is over.
-    pub(crate) fn expire(&mut self, now: Timestamp) {
+    pub(crate) fn expire(&mut self, has_job_rules: bool, now: Timestamp) {
         for (_, revision) in self
             .pending
             .by_time()
             .take_while(|(due, _)| *due <= now)
             .collect::<Vec<_>>()
         {
-            self.retry(revision, PendingState::Waiting, now);
+            self.retry(revision, PendingState::Waiting, has_job_rules, now);
         }
         self.update_next_due();
     }
 
     /// Delivers a record again, or lists it as failed after the last attempt.
-    fn retry(&mut self, revision: Revision, next: PendingState, now: Timestamp) {
+    fn retry(
+        &mut self,
+        revision: Revision,
+        next: PendingState,
+        has_job_rules: bool,
+        now: Timestamp,
+    ) {
         let Some(pending) = self.pending.get(revision) else {
             return;
         };
@@ -241,7 +279,7 @@ impl Consumer {
                 attempts: pending.attempts,
             },
         );
-        if self.failed.len() > MAX_FAILED {
+        if !has_job_rules && self.failed.len() > FORMER_MAX_FAILED {
             self.failed.pop_front();
         }
         self.pending.set(revision, None);
@@ -254,6 +292,7 @@ impl Consumer {
         &mut self,
         reader: &str,
         settled: &[(Revision, Settlement)],
+        has_job_rules: bool,
         now: Timestamp,
     ) {
         // A single reader is usually done with all records. Then no index needs to be updated.
@@ -284,7 +323,12 @@ impl Consumer {
                 Settlement::Done => self.pending.set(revision, None),
                 Settlement::Failed { retry_after_ms } => {
                     let until = Timestamp(now.0.saturating_add(retry_after_ms));
-                    self.retry(revision, PendingState::Delayed { until }, now);
+                    self.retry(
+                        revision,
+                        PendingState::Delayed { until },
+                        has_job_rules,
+                        now,
+                    );
                 }
                 Settlement::Returned => self.pending.change(revision, |pending| {
                     if pending.is_delivered() {
@@ -418,7 +462,14 @@ impl Consumer {
         let mut changed = Vec::new();
         let mut size = max;
         let mut delivered_bytes = 0;
-        for (revision, pending) in self.pending.deliverable() {
+        // The readers of a table copy its changes, so these stay in their order.
+        let defers_stuck = source.has_job_rules && !source.is_table;
+        let next_attempt = |pending: &Pending| Pending {
+            subject: pending.subject.clone(),
+            attempts: pending.attempts.saturating_add(1),
+            state: state.clone(),
+        };
+        for (revision, pending) in self.pending.deliverable(defers_stuck) {
             size = size.min(self.delivery_size(max, pending.attempts, source));
             if changed.len() >= size || delivered_bytes >= limits.bytes {
                 break;
@@ -428,19 +479,12 @@ impl Consumer {
                 break;
             };
             delivered_bytes += record.map_or(0, |record| record.size());
-            changed.push((
-                revision,
-                Pending {
-                    subject: pending.subject.clone(),
-                    attempts: pending.attempts + 1,
-                    state: state.clone(),
-                },
-            ));
+            changed.push((revision, next_attempt(pending)));
         }
         // If the delivery is full, records may still wait that come before new ones of the same
         // subject.
         let mut free = size.saturating_sub(changed.len());
-        let mut tracked = self.pending.len();
+        let mut tracked = self.tracked(source);
         let mut bytes = self.record_bytes();
         let mut records = source
             .records
@@ -462,7 +506,9 @@ impl Consumer {
                 .filter
                 .matches(&record.subject, source.separator)
             {
-                let (attempts, state) = if self.pending.is_blocked(&record.subject) {
+                let must_wait = self.pending.is_blocked(&record.subject)
+                    || (defers_stuck && self.pending.is_stuck(&record.subject));
+                let (attempts, state) = if must_wait {
                     (0, PendingState::Waiting)
                 } else {
                     (1, state.clone())
@@ -480,6 +526,17 @@ impl Consumer {
                     },
                 ));
             }
+        }
+        // A record that has failed in a batch with a stuck one gets its next attempt without that.
+        let has_room_for_stuck = free > 0
+            && delivered_bytes < limits.bytes
+            && changed.iter().all(|(_, pending)| pending.attempts <= 1);
+        if defers_stuck
+            && has_room_for_stuck
+            && let Some((revision, pending)) = self.pending.next_stuck()
+            && unless_lost(source.records.get(revision))?.is_some()
+        {
+            changed.push((revision, next_attempt(pending)));
         }
         let delivered = changed.iter().filter(|(_, pending)| pending.is_delivered());
         let mut deliveries: Vec<_> = delivered
@@ -550,11 +607,11 @@ impl Consumer {
         if self.pending.delivered() >= self.config.max_pending as usize {
             return Ok(false);
         }
-        if let Some((revision, _)) = self.pending.deliverable().next() {
+        if let Some((revision, _)) = self.pending.deliverable(false).next() {
             source.records.check(revision)?;
             return Ok(true);
         }
-        if !self.takes_new_records(capacity) {
+        if !self.takes_new_records(source, capacity) {
             return Ok(false);
         }
         if scan
@@ -612,7 +669,7 @@ impl Consumer {
             subjects.insert(pending.subject.clone());
             permits.push(revision);
         }
-        if self.takes_new_records(capacity) {
+        if self.takes_new_records(source, capacity) {
             // This runs after each change, so it does not search a long backlog. Each fetch brings
             // further records into view.
             let mut records = source.after(self.cursor).take(max + LOOKAHEAD);
@@ -636,8 +693,17 @@ impl Consumer {
         Ok(permits)
     }
 
-    fn takes_new_records(&self, capacity: u64) -> bool {
-        !self.is_caught_up && self.pending.len() < MAX_TRACKED && self.record_bytes() < capacity
+    fn takes_new_records(&self, source: Source<'_>, capacity: u64) -> bool {
+        !self.is_caught_up && self.tracked(source) < MAX_TRACKED && self.record_bytes() < capacity
+    }
+
+    /// The number of records that count for [`MAX_TRACKED`].
+    fn tracked(&self, source: Source<'_>) -> usize {
+        if source.has_job_rules {
+            self.pending.len() + self.failed.len()
+        } else {
+            self.pending.len()
+        }
     }
 
     /// The record that the next reader gets first, if all earlier ones are settled. Call it after
@@ -659,8 +725,27 @@ impl Consumer {
             .map(SharedRecord::into_arc))
     }
 
-    pub(crate) fn has_failed_records(&self) -> bool {
-        !self.failed.is_empty()
+    /// What an operator must know about this consumer.
+    pub(crate) fn troubles(&self, source: Source<'_>) -> impl Iterator<Item = Trouble> + use<> {
+        let failed = (!self.failed.is_empty()).then(|| Trouble::Failed {
+            is_full: self.tracked(source) >= MAX_TRACKED,
+        });
+        // Only webhooks have a secret, and they report their failures themselves.
+        let stuck = match self.config.secret {
+            None => self.pending.first_stuck().map(Trouble::Stuck),
+            Some(_) => None,
+        };
+        // A table removes only values that have been replaced.
+        let missed = (!source.is_table && self.misses_records(source)).then_some(Trouble::Missed);
+        [failed, stuck, missed].into_iter().flatten()
+    }
+
+    /// Whether the limits of a log have removed unfinished records since the last fetch.
+    fn misses_records(&self, source: Source<'_>) -> bool {
+        let is_first_removed = self.pending.iter().next().is_some_and(|(first, pending)| {
+            first <= source.removed_through && !pending.is_delivered()
+        });
+        is_first_removed || (!self.is_caught_up && self.is_behind(source))
     }
 
     /// The last record that was given to a reader, or does not match the filter. `last` is the last

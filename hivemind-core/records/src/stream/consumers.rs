@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hivemind_types::time::Timestamp;
 
 use super::Stream;
-use super::consumer::{Consumer, DeliveryLimits, Source};
+use super::consumer::{Consumer, DeliveryLimits, Source, Trouble};
 use crate::model::{
     ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, ReadStart, Revision, Settlement,
     StreamName, Subject,
@@ -30,7 +30,25 @@ impl Stream {
             removed_through: self.removed_through,
             separator,
             is_upgraded,
+            has_job_rules: self.has_job_rules,
+            is_table: self.config.is_table,
         }
+    }
+
+    /// The consumers have the rules for jobs from now on.
+    pub(crate) fn begin_job_rules(&mut self) {
+        self.has_job_rules = true;
+        for name in self.consumers.keys().cloned().collect::<Vec<_>>() {
+            self.consumers[&name].remove_former_limit();
+        }
+    }
+
+    /// See [`Consumer::troubles`].
+    pub(crate) fn consumer_troubles(&self) -> impl Iterator<Item = (&StreamName, Trouble)> {
+        self.consumers.iter().flat_map(|(name, consumer)| {
+            let troubles = consumer.troubles(self.source());
+            troubles.map(move |trouble| (name, trouble))
+        })
     }
 
     pub(crate) fn consumer(&self, name: &StreamName) -> Result<&Consumer, Refusal> {
@@ -152,7 +170,7 @@ impl Stream {
             .ok_or_else(|| Refusal::NoSuchConsumer {
                 consumer: name.clone(),
             })?
-            .expire(now);
+            .expire(self.has_job_rules, now);
         Ok(())
     }
 
@@ -249,7 +267,7 @@ impl Stream {
         now: Timestamp,
     ) -> Result<(Vec<Delivery>, bool), Fault> {
         let mut consumer = self.take_consumer(name)?;
-        consumer.settle(reader, settled, now);
+        consumer.settle(reader, settled, self.has_job_rules, now);
         let before = consumer.cursor(self.last);
         let mut has_gap = consumer.skip_removed(self.source())?;
         let deliveries = consumer.deliver(self.source(), reader, limits, now)?;

@@ -64,6 +64,8 @@ pub(crate) struct Stream {
     pub(super) is_upgraded: bool,
     /// Whether the limits remove records in [small steps](retention).
     pub(super) is_paced: bool,
+    /// Whether its consumers have [the rules for jobs](consumer#the-rules-for-jobs).
+    pub(super) has_job_rules: bool,
     /// The index of a table has the checksums of the values after this revision, at which
     /// `records-3` began. A transaction does not write the same value again. If a restart applies
     /// it once more, it must decide alike, even if that value is lost by then.
@@ -113,6 +115,7 @@ impl Stream {
             versions: None,
             is_upgraded,
             is_paced: false,
+            has_job_rules: false,
             summed_after: Revision::MAX,
             swept_at: Timestamp(0),
             gaps: RevisionSet::default(),

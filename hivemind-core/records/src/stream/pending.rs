@@ -17,6 +17,9 @@ use crate::model::{EffectHash, Revision, Subject};
 /// The approximate size of a pending or failed record without its subject, in bytes.
 const RECORD_BYTES: u64 = 128;
 
+/// A record that is not done after this many attempts is *stuck*.
+pub(crate) const STUCK_ATTEMPTS: u32 = 10;
+
 /// The size of a record of this subject in a consumer.
 pub(crate) fn record_size(subject: &Subject) -> u64 {
     RECORD_BYTES + subject.as_str().len() as u64
@@ -56,6 +59,10 @@ impl Pending {
         matches!(&self.state, PendingState::Delivered { reader: other, .. } if **other != *reader)
     }
 
+    fn is_stuck(&self) -> bool {
+        self.attempts >= STUCK_ATTEMPTS
+    }
+
     fn stage(&self) -> Stage {
         match self.state {
             PendingState::Waiting => Stage::Waiting,
@@ -92,6 +99,9 @@ pub(crate) struct PendingRecords {
     by_time: OrdSet<(Timestamp, Revision)>,
     /// The first record of each subject that can be delivered now.
     ready: OrdSet<Revision>,
+    /// The same records by their ranks: the attempts of a stuck record, and 0 for any other.
+    ranked: OrdSet<(u32, Revision)>,
+    stuck: OrdSet<Revision>,
     delivered: usize,
     bytes: u64,
     /// The XOR of the hashes of all records.
@@ -143,11 +153,15 @@ impl PendingRecords {
         };
         if let Some(first) = self.first_ready(&subject) {
             self.ready.remove(&first);
+            self.ranked.remove(&(self.rank(first), first));
         }
         if let Some(old) = self.records.remove(&revision) {
             self.delivered -= usize::from(old.is_delivered());
             self.bytes -= record_size(&subject);
             self.hash ^= old.hash(revision);
+            if old.is_stuck() {
+                self.stuck.remove(&revision);
+            }
             if let Some(due) = old.due_at() {
                 self.by_time.remove(&(due, revision));
             }
@@ -158,12 +172,43 @@ impl PendingRecords {
             self.delivered += usize::from(new.is_delivered());
             self.bytes += record_size(&subject);
             self.hash ^= new.hash(revision);
+            if new.is_stuck() {
+                self.stuck.insert(revision);
+            }
             self.by_time.extend(new.due_at().map(|due| (due, revision)));
             self.by_subject
                 .insert((subject.clone(), new.stage(), revision));
             self.records.insert(revision, new);
         }
-        self.ready.extend(self.first_ready(&subject));
+        if let Some(first) = self.first_ready(&subject) {
+            self.ready.insert(first);
+            self.ranked.insert((self.rank(first), first));
+        }
+    }
+
+    fn rank(&self, revision: Revision) -> u32 {
+        self.get(revision)
+            .filter(|pending| pending.is_stuck())
+            .map_or(0, |pending| pending.attempts)
+    }
+
+    /// The oldest stuck record.
+    pub(crate) fn first_stuck(&self) -> Option<Revision> {
+        self.stuck.get_min().copied()
+    }
+
+    /// Whether the next record of a subject can be delivered now, and is stuck.
+    pub(crate) fn is_stuck(&self, subject: &Subject) -> bool {
+        !self.stuck.is_empty()
+            && self
+                .first_ready(subject)
+                .is_some_and(|first| self.stuck.contains(&first))
+    }
+
+    /// Of the stuck records that can be delivered now, the one with the fewest attempts.
+    pub(crate) fn next_stuck(&self) -> Option<(Revision, &Pending)> {
+        let (_, revision) = self.ranked.get_next(&(STUCK_ATTEMPTS, Revision(0)))?;
+        Some((*revision, self.get(*revision)?))
     }
 
     /// Changes a record, if it is pending.
@@ -190,13 +235,26 @@ impl PendingRecords {
             .filter_map(|revision| Some((*revision, self.get(*revision)?)))
     }
 
-    /// The records that can be delivered now, in order.
-    pub(crate) fn deliverable(&self) -> impl Iterator<Item = (Revision, &Pending)> {
-        let mut firsts = self.ready.iter().copied();
+    /// The records that can be delivered now, in order. It can leave out the subjects that
+    /// [are stuck](Self::is_stuck).
+    pub(crate) fn deliverable(
+        &self,
+        skips_stuck: bool,
+    ) -> impl Iterator<Item = (Revision, &Pending)> {
+        let mut all = self.ready.iter().copied();
+        let mut not_stuck = self
+            .ranked
+            .iter()
+            .take_while(|(rank, _)| *rank == 0)
+            .map(|(_, revision)| *revision);
         let mut next = BTreeSet::new();
         std::iter::from_fn(move || {
             // Each step takes one record, so it suffices to offer one more subject in each.
-            next.extend(firsts.next());
+            next.extend(if skips_stuck {
+                not_stuck.next()
+            } else {
+                all.next()
+            });
             let revision = next.pop_first()?;
             let pending = self.get(revision)?;
             next.extend(self.next_waiting(&pending.subject, Revision(revision.0 + 1)));
@@ -283,9 +341,13 @@ mod tests {
                     3 => Some(PendingState::Delayed { until: Timestamp(revision % 3) }),
                     _ => Some(PendingState::Waiting),
                 };
-                records.set(Revision(revision), state.map(|state| Pending { subject: subject_of(revision), attempts: 1, state }));
+                records.set(Revision(revision), state.map(|state| Pending { subject: subject_of(revision), attempts: u32::try_from(kind * 2).unwrap(), state }));
                 let (deliverable, blocked) = by_full_search(&records);
-                assert_eq!(records.deliverable().map(|(revision, _)| revision).collect::<Vec<_>>(), deliverable);
+                assert_eq!(records.deliverable(false).map(|(revision, _)| revision).collect::<Vec<_>>(), deliverable);
+                let not_stuck = deliverable.iter().copied().filter(|revision| !records.is_stuck(&subject_of(revision.0)));
+                assert!(records.deliverable(true).map(|(revision, _)| revision).eq(not_stuck));
+                let stuck = records.first_of_subjects().filter(|(_, one)| one.is_stuck());
+                assert_eq!(records.next_stuck(), stuck.min_by_key(|(_, one)| one.attempts));
                 assert!((0..7).map(subject_of).all(|subject| records.is_blocked(&subject) == blocked.contains(&subject)));
                 assert_eq!(records.delivered(), records.iter().filter(|(_, one)| one.is_delivered()).count());
             }

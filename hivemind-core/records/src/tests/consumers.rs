@@ -472,14 +472,9 @@ fn a_record_that_ends_its_readers_fails_alone() {
     for (max_attempts, poison) in [(10, 1), (10, 7), (2, 10), (3, 5)] {
         let subjects: Vec<String> = (1..=30).map(|number| format!("s{number}")).collect();
         let subjects: Vec<&str> = subjects.iter().map(String::as_str).collect();
-        let mut region = region_with(
-            &subjects,
-            ConsumerConfig {
-                max_attempts,
-                ..ConsumerConfig::default()
-            },
-        );
+        let mut region = region_with(&subjects, ConsumerConfig::default());
         region.run_maintenance(u64::MAX);
+        region.create_consumer(limited_to(max_attempts));
         let mut done = Vec::new();
         for _ in 0..60 {
             let got = region.fetch(&std::mem::take(&mut done), 10);
@@ -757,7 +752,7 @@ fn a_consumer_that_has_missed_nothing_has_no_gap() {
 }
 
 fn creation_at_the_end() -> Vec<u8> {
-    let config = ConsumerConfig::default();
+    let config = limited_to(10);
     let start = Some(ReadStart::Newest);
     wire::encode_operation(&Operation::CreateConsumer {
         stream: name("log"),
@@ -793,5 +788,145 @@ fn a_second_creation_does_not_move_a_consumer() {
 fn the_encoding_of_the_creation_of_a_consumer_is_as_released() {
     hivemind_types::testing::Format::new("consumer-creation", 1_u8)
         .with_bytes("creation", creation_at_the_end())
+        .assert_unchanged();
+}
+
+fn limited_to(max_attempts: u32) -> ConsumerConfig {
+    ConsumerConfig {
+        max_attempts,
+        ..ConsumerConfig::default()
+    }
+}
+
+impl TestRegion {
+    /// Writes jobs that each have their own subject.
+    fn write_jobs(&mut self, count: u64) {
+        let first = self.region.revision().0 + 1;
+        for chunk in Vec::from_iter(first..first + count).chunks(1_000) {
+            let job = |number| record(&format!("job{number}"), "x");
+            self.write("log", chunk.iter().map(job).collect()).unwrap();
+        }
+    }
+
+    /// Gives each record that can be delivered now this result. Returns their number.
+    fn settle_all(&mut self, settlement: Settlement) -> usize {
+        let mut count = 0;
+        let mut settled = Vec::new();
+        loop {
+            let delivered = self.fetch(&settled, 256);
+            if delivered.is_empty() {
+                return count;
+            }
+            count += delivered.len();
+            settled = Vec::from_iter(delivered.iter().map(|(job, _)| (*job, settlement)));
+        }
+    }
+
+    /// Each job fails in so many attempts, a minute apart.
+    fn fail_all(&mut self, attempts: u32) {
+        for _ in 0..attempts {
+            self.settle_all(FAILED);
+            self.wait(60_000);
+        }
+    }
+
+    fn problem_count(&self) -> usize {
+        self.region.problems("global", u64::MAX).len()
+    }
+}
+
+#[test]
+fn a_default_consumer_does_each_job_after_an_outage_of_a_day_also_if_it_is_older_than_its_rules() {
+    for config in [ConsumerConfig::default(), limited_to(10)] {
+        let mut test = region_with(&["a", "b", "a"], config);
+        test.fail_all(9);
+        test.run_maintenance(u64::MAX);
+        test.fail_all(24 * 60);
+        test.reload();
+        assert_eq!((test.status().failed, test.problem_count()), (0, 1));
+        assert_eq!(test.settle_all(Settlement::Done), 3);
+        assert_eq!(test.problem_count(), 0);
+    }
+}
+
+#[test]
+fn a_chosen_limit_of_attempts_outlasts_the_new_rules_and_a_restart() {
+    let mut test = region_with(&[], limited_to(5));
+    test.run_maintenance(u64::MAX);
+    assert_eq!(test.status().config.max_attempts, 5);
+    test.create_consumer(limited_to(10));
+    test.reload();
+    test.run_maintenance(u64::MAX);
+    test.apply_unchecked(&Operation::BeginJobRules {}).unwrap();
+    assert_eq!(test.status().config.max_attempts, 10);
+}
+
+#[test]
+fn a_consumer_with_too_many_failed_records_stops_and_forgets_none() {
+    let mut test = region_with(&[], limited_to(1));
+    test.run_maintenance(u64::MAX);
+    test.write_jobs(20_100);
+    assert_eq!(test.settle_all(FAILED), 20_000);
+    let status = test.status();
+    assert_eq!((status.failed, status.lag), (20_000, 100));
+    assert!(!test.has_records());
+    assert_eq!(test.problem_count(), 1);
+    let retried = test.fetch(&[(1, Settlement::Returned)], 10);
+    assert_eq!(retried, [(1, 1)]);
+    assert_eq!(test.fetch(&[(1, Settlement::Done)], 10), [(20_001, 1)]);
+}
+
+#[test]
+fn the_log_of_an_earlier_version_still_leaves_1000_failed_records() {
+    let mut test = region_with(&[], limited_to(1));
+    test.write_jobs(1_200);
+    test.settle_all(FAILED);
+    assert_eq!(test.status().failed, 1_000);
+}
+
+#[test]
+fn stuck_records_take_turns_and_delay_only_their_own_subjects() {
+    let mut test = region_with(&["a", "b"], ConsumerConfig::default());
+    test.run_maintenance(u64::MAX);
+    test.fail_all(10);
+    test.put("log", "a", "x");
+    test.put("log", "c", "x");
+    test.put("log", "d", "x");
+    assert_eq!(test.fetch(&[], 1), [(4, 1)]);
+    assert_eq!(test.fetch(&[(4, Settlement::Done)], 10), [(1, 11), (5, 1)]);
+    test.fetch(&[(1, FAILED), (5, Settlement::Done)], 0);
+    test.wait(1_000);
+    assert_eq!(test.fetch(&[], 10), [(2, 11)]);
+    assert_eq!(test.fetch(&[(2, Settlement::Done)], 10), [(1, 12)]);
+    assert_eq!(test.fetch(&[(1, Settlement::Done)], 10), [(3, 1)]);
+}
+
+#[test]
+fn a_limit_that_removes_unfinished_records_is_a_problem_until_a_reader_learns_of_it() {
+    let mut test = TestRegion::upgraded();
+    let config = StreamConfig {
+        max_records: Some(2),
+        ..StreamConfig::log(None)
+    };
+    test.create_log("log", config);
+    test.create_consumer(ConsumerConfig::default());
+    test.write_jobs(2);
+    assert_eq!(test.problem_count(), 0);
+    test.write_jobs(1);
+    assert_eq!(test.problem_count(), 1);
+    test.settle_all(FAILED);
+    assert_eq!(test.problem_count(), 0);
+    test.write_jobs(1);
+    assert_eq!(test.problem_count(), 1, "a record that waits for a retry");
+}
+
+#[test]
+fn the_encoding_of_the_rules_for_jobs_is_as_released() {
+    hivemind_types::testing::Format::new("job-rules", crate::SNAPSHOT_VERSION)
+        .with_bytes(
+            "begin",
+            wire::encode_operation(&Operation::BeginJobRules {}),
+        )
+        .with_bytes("new-region", TestRegion::upgraded().encoded())
         .assert_unchanged();
 }

@@ -202,7 +202,7 @@ fn ranges_are_few_and_stay_narrow_across_a_jump_of_the_revisions() {
 /// If this fails, the same content has got another digest: raise the version of the digest.
 #[test]
 fn the_encoding_of_content_in_a_digest_is_that_of_its_version() {
-    let [mut test] = voters();
+    let [mut test] = super::repairs::voters_from(TestRegion::before_job_rules);
     work(&mut [&mut test], 40, &mut Rng::new(4));
     let format = hivemind_types::testing::Format::new("content-digest", ContentDigest::VERSION);
     format

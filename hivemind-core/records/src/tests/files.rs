@@ -310,7 +310,7 @@ fn the_encoding_of_manifests_and_files_is_as_released() {
             "paced-region-manifest",
             crate::state::snapshot::RECORDS_3_MANIFEST_VERSION,
         ),
-        |_| true,
+        |name| name != feature::V0_2_0,
     );
 }
 

@@ -25,7 +25,7 @@ impl Sample {
     fn new(layout: Layout, stream: &'static str, letter: &str) -> Self {
         let mut test = TestRegion {
             layout,
-            ..TestRegion::upgraded()
+            ..TestRegion::before_job_rules()
         };
         test.use_files();
         test.create_log("log", StreamConfig::log(None));

@@ -99,6 +99,16 @@ impl TestRegion {
         test
     }
 
+    /// A region whose snapshots and digests are those of version 0.1.5.
+    fn before_job_rules() -> Self {
+        let mut test = TestRegion::new();
+        let has_feature = |name: &str| name != feature::V0_2_0;
+        while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
+            test.region.apply(&command, Timestamp(test.now));
+        }
+        test
+    }
+
     fn use_files(&mut self) {
         self.region
             .open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));

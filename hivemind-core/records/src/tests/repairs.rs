@@ -124,8 +124,13 @@ impl TestRegion {
 }
 
 pub(super) fn voters<const N: usize>() -> [TestRegion; N] {
+    voters_from(TestRegion::upgraded)
+}
+
+pub(super) fn voters_from<const N: usize>(new: fn() -> TestRegion) -> [TestRegion; N] {
     std::array::from_fn(|_| {
-        let mut test = TestRegion::with_files();
+        let mut test = new();
+        test.use_files();
         test.create_log(
             "log",
             StreamConfig {

@@ -20,8 +20,8 @@ use super::{RunEffects, RunTable};
 use crate::model::{Run, TurnMark};
 use crate::request::runs::TurnChange;
 
-/// The newest version of the format.
-pub const VERSION: u8 = 14;
+/// The version of the format.
+pub(crate) const VERSION: u8 = 14;
 const MAX_BYTES: usize = 32 << 20;
 /// The exit status of a turn whose command has succeeded, but whose release does not work.
 const FAILED_RELEASE: i32 = 124;
