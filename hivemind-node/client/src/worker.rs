@@ -5,6 +5,7 @@
 //! and takes it in the same request. A stop cancels only the wait, so the worker knows each record
 //! that it has, and can return it.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::fmt::Display;
 use std::future::pending;
@@ -23,6 +24,9 @@ use crate::{
     ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record,
     RegionClient, Revision, Settlement, StreamName, WRITE_REPETITION, milliseconds,
 };
+
+/// The maximum number of results in one request.
+const MAX_SETTLED: usize = 1_000;
 
 /// The time before a record is delivered again whose attempt with this number has failed: 1 s, and
 /// then twice as long, up to a minute.
@@ -48,7 +52,7 @@ impl RegionClient {
     /// record reaches one of them at least once, in the order of its subject.
     ///
     /// `work` may take any time, but must not block its thread. If it fails, the record comes again
-    /// [after a growing delay](retry_delay), until the consumer lists it as failed. If the future
+    /// [after a growing delay](retry_delay), unless the consumer has a limit of attempts. If the future
     /// is dropped, a task returns the current record without the loss of an attempt.
     /// [`consume_until`](Self::consume_until) finishes that record first.
     ///
@@ -150,27 +154,65 @@ impl RegionClient {
         consumer: &str,
         revisions: &[Revision],
     ) -> Result<Vec<Revision>, ClientError> {
+        self.settle_failed(stream, consumer, revisions, Settlement::Returned)
+            .await
+    }
+
+    /// Like [`retry_failed`](Self::retry_failed), but gives the records up.
+    ///
+    /// # Errors
+    /// [`ClientError`], also if one of the revisions is not on the list.
+    pub async fn drop_failed(
+        &self,
+        stream: &str,
+        consumer: &str,
+        revisions: &[Revision],
+    ) -> Result<Vec<Revision>, ClientError> {
+        self.settle_failed(stream, consumer, revisions, Settlement::Done)
+            .await
+    }
+
+    async fn settle_failed(
+        &self,
+        stream: &str,
+        consumer: &str,
+        revisions: &[Revision],
+        settlement: Settlement,
+    ) -> Result<Vec<Revision>, ClientError> {
         let stream = StreamName::new(stream)?;
         let consumer = StreamName::new(consumer)?;
         let query = requests::FailedRecords {
             stream: stream.clone(),
             consumer: consumer.clone(),
         };
-        let failed = self.read(query, Consistency::Latest).await?;
-        let mut chosen: Vec<Revision> = failed.iter().map(|failed| failed.revision).collect();
-        if let Some(other) = revisions.iter().find(|revision| !chosen.contains(revision)) {
-            let detail = format!(
-                "{other} is not a failed record; `hivemind consumer show {stream} {consumer}` lists these"
-            );
-            return Err(ClientError::rejected(ApiErrorKind::NotFound, detail));
+        let mut reader = self.consumer(stream.clone(), consumer.clone());
+        let mut settled = BTreeSet::new();
+        // A response has only the newest failed records, so settling these brings the others into
+        // view. A record that fails again meanwhile stays on the list.
+        loop {
+            let failed = self.read(query.clone(), Consistency::Latest).await?;
+            let listed = BTreeSet::from_iter(failed.iter().map(|failed| failed.revision));
+            if let Some(other) = revisions.iter().find(|revision| !listed.contains(revision)) {
+                let detail = format!(
+                    "{other} is not a failed record; `hivemind consumer show {stream} {consumer}` lists these"
+                );
+                return Err(ClientError::rejected(ApiErrorKind::NotFound, detail));
+            }
+            let chosen = match revisions {
+                [] => Vec::from_iter(listed.difference(&settled).copied()),
+                _ => revisions.to_vec(),
+            };
+            for batch in chosen.chunks(MAX_SETTLED) {
+                for revision in batch {
+                    reader.settle(*revision, settlement);
+                }
+                reader.flush().await?;
+            }
+            settled.extend(&chosen);
+            if chosen.is_empty() || !revisions.is_empty() {
+                return Ok(Vec::from_iter(settled));
+            }
         }
-        chosen.retain(|revision| revisions.is_empty() || revisions.contains(revision));
-        let mut reader = self.consumer(stream, consumer);
-        for revision in &chosen {
-            reader.settle(*revision, Settlement::Returned);
-        }
-        reader.flush().await?;
-        Ok(chosen)
     }
 
     /// The settings of a consumer, which is created if it is missing.

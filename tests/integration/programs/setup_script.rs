@@ -27,7 +27,7 @@ enum Repetition {
 
 /// The commands with `--ensure`: the name, the first arguments, other arguments for the same thing,
 /// and a repetition of the first ones.
-const DEFINITIONS: [(&str, &str, &str, Repetition); 10] = [
+const DEFINITIONS: [(&str, &str, &str, Repetition); 11] = [
     ("region create", "eu --voters 1", "eu --voters 3", Refused),
     (
         "stream create",
@@ -39,7 +39,13 @@ const DEFINITIONS: [(&str, &str, &str, Repetition); 10] = [
         "consumer create",
         "orders billing --from new",
         "orders billing --from new --max-attempts 2",
-        Warns,
+        Harmless,
+    ),
+    (
+        "consumer set",
+        "orders billing --max-pending 5 --from new",
+        "",
+        Refused,
     ),
     (
         "credential create",

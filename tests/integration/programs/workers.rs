@@ -1,16 +1,20 @@
-//! `hivemind stream watch` as a reader of a consumer: in a pipe, and with `--exec`.
+//! Jobs: `hivemind stream watch` as a reader of a consumer, the commands for unfinished records,
+//! and `hivemind once`.
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, Read as _};
+use std::io::{BufRead as _, BufReader, Read as _, Write as _, read_to_string};
+use std::os::unix::net::UnixStream;
 use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};
-use hivemind_test_support::wait::until;
+use hivemind_test_support::wait::{TIMEOUT, until};
 use rustix::process::Signal;
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::backup_files::tool;
 
 /// A host with the stream `jobs`, and its consumer `work` with these options.
 fn with_consumer(options: &[&str]) -> (Host, Process) {
@@ -195,4 +199,118 @@ fn a_worker_waits_for_its_daemon_and_a_partial_append_says_so() {
     assert!(notes.next().unwrap().unwrap().contains("reconnecting"));
     let _daemon = host.start_daemon();
     assert_eq!(lines.next().unwrap().unwrap(), "first");
+}
+
+fn shown(host: &Host) -> Value {
+    tool(host, "consumer show jobs work --json").json()
+}
+
+fn send(host: &Host, method: &str, path: &str, body: &Value) -> Value {
+    let mut socket = UnixStream::connect(host.path("data/hivemind.sock")).unwrap();
+    socket.set_read_timeout(Some(TIMEOUT)).unwrap();
+    let body = body.to_string();
+    write!(
+        socket,
+        "{method} /api/v1/streams/jobs/consumers/work{path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\
+         Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    )
+    .unwrap();
+    let response = read_to_string(socket).unwrap();
+    serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap()
+}
+
+#[test]
+fn all_failed_records_are_a_problem_until_they_are_retried_or_dropped() {
+    // With this subject, they exceed both one response and one request.
+    const JOBS: usize = 1_200;
+    let (host, _daemon) = with_consumer(&["--max-attempts", "1"]);
+    append(&host, &"a".repeat(900), "x\n".repeat(JOBS));
+    let fail_all = || {
+        let mut failed = Vec::new();
+        loop {
+            let fetched = send(
+                &host,
+                "POST",
+                "/fetch",
+                &json!({"failed": failed, "max": 256}),
+            );
+            let records = fetched["records"].as_array().unwrap();
+            if records.is_empty() {
+                return assert_eq!(shown(&host)["failed"], JOBS);
+            }
+            failed = Vec::from_iter(records.iter().map(|record| record["revision"].clone()));
+        }
+    };
+    let is_problem = |list: &Value| list.to_string().contains("failed-records/jobs/work");
+    fail_all();
+    host.poll(&["problems"], is_problem);
+    let retried = send(&host, "POST", "/retry", &json!({}));
+    assert_eq!(retried["revisions"].as_array().unwrap().len(), JOBS);
+    assert_eq!(shown(&host)["pending"], JOBS);
+
+    fail_all();
+    assert_eq!(tool(&host, "consumer drop jobs work").status, 2);
+    tool(&host, "consumer drop jobs work --yes").success();
+    assert_eq!(shown(&host)["failed"], 0);
+    host.poll(&["problems"], |list: &Value| !is_problem(list));
+}
+
+#[test]
+fn no_unfinished_record_is_skipped_without_a_confirmation() {
+    let (host, _daemon) = with_consumer(&["--from", "new"]);
+    append(&host, "a", "1\n2");
+    run(reader(&host, &["--ack", "--count", "1"])).success();
+    let before = shown(&host);
+    for from in ["new", "start", "new --ensure"] {
+        tool(&host, &format!("consumer create jobs work --from {from}")).success();
+    }
+    for line in [
+        "create jobs work --filter b",
+        "set jobs work --from new",
+        "set jobs work --from 99",
+        "delete jobs work",
+    ] {
+        let refused = tool(&host, &format!("consumer {line}"));
+        assert!(
+            refused.status != 0 && refused.stderr.contains("--yes"),
+            "{line}: {refused:?}"
+        );
+    }
+    assert_eq!(
+        send(&host, "PUT", "", &json!({"from": "new"}))["status"],
+        409
+    );
+    assert_eq!(shown(&host), before);
+
+    tool(&host, "consumer set jobs work --from start").success();
+    assert_eq!(shown(&host)["lag"], 2);
+    tool(&host, "consumer set jobs work --from new --yes").success();
+    tool(&host, "consumer delete jobs work").success();
+}
+
+#[test]
+fn only_a_lost_race_skips_a_job_for_one_host() {
+    let (host, daemon) = Host::first_voter();
+    let status = |arguments: &str| tool(&host, &format!("once {arguments}")).status;
+    assert_eq!([status("a --ttl 1h"), status("a --ttl 1h")], [0, 1]);
+    let failing = "b --ttl 1h -- false";
+    assert_eq!([status(failing), status(failing)], [1, 0]);
+
+    tool(&host, "kv set permanent 1").success();
+    let reader = tool(&host, "credential create reader --right read").success();
+    fs::write(host.path("reader"), reader).unwrap();
+    for arguments in [
+        "permanent --ttl 1h",
+        "c --ttl 1h --credential-file reader",
+        "c --ttl 1h --credential-file missing",
+        "c --ttl 1h --region missing",
+        "c --ttl 0s",
+        "c --tll 1h",
+        "d --ttl 1h -- /missing",
+    ] {
+        assert_eq!(status(arguments), 255, "{arguments}");
+    }
+    daemon.stop();
+    assert_eq!(status("e --ttl 1h"), 255);
 }

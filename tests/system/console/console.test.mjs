@@ -401,7 +401,7 @@ story("a drain says why an instance is left out, and who has asked for it", "", 
 
 async function failRecord(subject) {
   await send("PUT", "api/v1/streams/jobs", {});
-  await send("PUT", "api/v1/streams/jobs/consumers/worker", { max_attempts: 1, from: "new" });
+  await send("PUT", "api/v1/streams/jobs/consumers/worker", { max_attempts: 1, from: "new", force: true });
   const { revision } = await send("POST", "api/v1/streams/jobs/records", { records: [{ subject, text: subject }] });
   await send("POST", "api/v1/streams/jobs/consumers/worker/fetch", {});
   await send("POST", "api/v1/streams/jobs/consumers/worker/fetch", { failed: [revision], max: 0 });

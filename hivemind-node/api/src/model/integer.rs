@@ -138,12 +138,26 @@ pub(super) fn integers_in<
 >(
     deserializer: D,
 ) -> Result<Vec<T>, D::Error> {
-    let numbers = Vec::<Integer<u64>>::deserialize(deserializer)?;
+    let numbers = many_integers_in::<MIN, MAX, T, D>(deserializer)?;
     if numbers.len() > MAX_LIST {
         return Err(D::Error::custom(format_args!(
             "a list has more than {MAX_LIST} numbers"
         )));
     }
+    Ok(numbers)
+}
+
+/// Like [`integers_in`], for a list of any length.
+pub(super) fn many_integers_in<
+    'de,
+    const MIN: u64,
+    const MAX: u64,
+    T: TryFrom<u64>,
+    D: Deserializer<'de>,
+>(
+    deserializer: D,
+) -> Result<Vec<T>, D::Error> {
+    let numbers = Vec::<Integer<u64>>::deserialize(deserializer)?;
     numbers
         .into_iter()
         .map(|Integer(number)| in_range::<MIN, MAX, T, D::Error>(number))

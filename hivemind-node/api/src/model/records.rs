@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Gap;
-use super::integer::{integer, integer_in, integers_in};
+use super::integer::{integer, integer_in, integers_in, many_integers_in};
 
 /// The largest integer that all JSON libraries read exactly.
 const MAX_INTEGER: u64 = (1 << 53) - 1;
@@ -255,7 +255,7 @@ pub struct ConsumerBody {
         skip_serializing_if = "Option::is_none"
     )]
     pub ack_timeout_s: Option<u32>,
-    /// After this many attempts, a record moves to the list of failed ones. 0: no limit. Default: 10.
+    /// After this many attempts, a record moves to the list of failed ones. Default: 0, which is no limit.
     #[schemars(range(max = 1_000_000))]
     #[serde(
         default,
@@ -276,6 +276,9 @@ pub struct ConsumerBody {
     #[schemars(regex(pattern = crate::START_PATTERN))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
+    /// Lets `from` skip unfinished or failed records of an existing consumer. Without it, that gets status 409.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
 }
 
 /// A consumer: its settings and state.
@@ -297,7 +300,7 @@ pub struct Consumer {
     pub lag: u64,
     /// The number of records that are delivered but not settled.
     pub pending: u64,
-    /// The number of records that failed. The last 1000 are kept.
+    /// The number of records that have used up their attempts.
     pub failed: u64,
     /// How often the limits of the stream removed records before they were processed.
     pub gaps: u64,
@@ -405,8 +408,8 @@ pub struct ExtendBody {
 #[non_exhaustive]
 pub struct RetriedRecords {
     /// Their revisions. In a request, none stands for all failed records.
-    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
-    #[serde(deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>")]
+    #[schemars(inner(range(max = MAX_INTEGER)))]
+    #[serde(deserialize_with = "many_integers_in::<0, MAX_INTEGER, _, _>")]
     pub revisions: Vec<u64>,
 }
 

@@ -8,7 +8,7 @@ use hivemind_api::model::{
     Streams,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::routes;
+use hivemind_client::routes::{self, Route};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::{Revision, StreamName, Subject, SubjectFilter};
 use serde::Serialize;
@@ -18,18 +18,19 @@ use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::system_clock::format_time;
+use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 use crate::time_options::note_utc;
 
 /// Subcommands of `hivemind consumer`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ConsumerSubcommand {
-    /// Create a consumer, or change its settings
-    #[command(
-        visible_alias = "set",
-        after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'"
-    )]
+    /// Create a consumer. An existing one gets the given settings, and keeps its position
+    #[command(after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
     Create(ConsumerArgs),
+    /// Change the settings of a consumer, or move it with --from
+    #[command(after_help = "Example:\n  hivemind consumer set orders billing --from start")]
+    Set(ConsumerArgs),
     /// List the consumers of all streams, or of one
     #[command(after_help = "Example:\n  hivemind consumer list orders")]
     List {
@@ -60,6 +61,22 @@ pub enum ConsumerSubcommand {
         #[arg(value_name = "REVISION")]
         revisions: Vec<u64>,
     },
+    /// Give up failed records. They stay in the stream
+    #[command(after_help = "Example:\n  hivemind consumer drop orders billing --yes")]
+    Drop {
+        /// Stream
+        #[arg(value_parser = StreamName::new)]
+        stream: StreamName,
+        /// Consumer
+        #[arg(value_parser = StreamName::new)]
+        consumer: StreamName,
+        /// Revisions of the records. Default: all failed ones
+        #[arg(value_name = "REVISION")]
+        revisions: Vec<u64>,
+        /// Do not ask before it gives up all failed records
+        #[arg(long)]
+        yes: bool,
+    },
     /// Delete a consumer
     #[command(after_help = "Example:\n  hivemind consumer delete orders billing")]
     Delete {
@@ -69,10 +86,13 @@ pub enum ConsumerSubcommand {
         /// Consumer
         #[arg(value_parser = StreamName::new)]
         consumer: StreamName,
+        /// Do not ask if it has unfinished or failed records
+        #[arg(long)]
+        yes: bool,
     },
 }
 
-/// Arguments of `hivemind consumer create`.
+/// Arguments of `hivemind consumer create` and `hivemind consumer set`.
 #[derive(Clone, Debug, Args)]
 pub struct ConsumerArgs {
     /// Stream
@@ -85,20 +105,22 @@ pub struct ConsumerArgs {
     /// Default: all
     #[arg(long, value_name = "FILTER")]
     pub filter: Option<String>,
-    /// Where to start or continue: start, new, after a revision, or at a time such as 10min or
-    /// 2026-12-24T18:00Z. Default: start, or the current position. With --ensure, only for a new
-    /// consumer
+    /// Where to start: start, new, after a revision, or at a time such as 10min or
+    /// 2026-12-24T18:00Z. Default: start. Only `set` without --ensure moves an existing consumer
     #[arg(long, value_name = "start|new|REVISION|TIME")]
     pub from: Option<String>,
     /// Deliver a record again if its reader has not acknowledged it after this time. Default: 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub ack_timeout: Option<Duration>,
-    /// List a record as failed after this number of attempts. 0: no limit. Default: 10
+    /// List a record as failed after this number of attempts. Default: 0, which is no limit
     #[arg(long, value_name = "N")]
     pub max_attempts: Option<u32>,
     /// Maximum number of unacknowledged records. Default: 1000
     #[arg(long, value_name = "N")]
     pub max_pending: Option<u32>,
+    /// Confirm a filter or position that skips unfinished or failed records
+    #[arg(long, conflicts_with = "ensure")]
+    pub yes: bool,
     #[command(flatten)]
     ensure: EnsureArgs,
 }
@@ -109,7 +131,8 @@ pub(crate) async fn run(
     printer: &Printer,
 ) -> Result<(), CliError> {
     match subcommand {
-        ConsumerSubcommand::Create(args) => create(client, args, printer).await,
+        ConsumerSubcommand::Create(args) => configure(client, args, Position::Stays, printer).await,
+        ConsumerSubcommand::Set(args) => configure(client, args, Position::Moves, printer).await,
         ConsumerSubcommand::List { stream } => list(client, stream.as_ref(), printer).await,
         ConsumerSubcommand::Show { stream, consumer } => {
             show(client, stream, consumer, printer).await
@@ -119,9 +142,17 @@ pub(crate) async fn run(
             consumer,
             revisions,
         } => retry(client, stream, consumer, revisions, printer).await,
-        ConsumerSubcommand::Delete { stream, consumer } => {
-            delete(client, stream, consumer, printer).await
-        }
+        ConsumerSubcommand::Drop {
+            stream,
+            consumer,
+            revisions,
+            yes,
+        } => drop_failed(client, stream, consumer, revisions, *yes, printer).await,
+        ConsumerSubcommand::Delete {
+            stream,
+            consumer,
+            yes,
+        } => delete(client, stream, consumer, *yes, printer).await,
     }
 }
 
@@ -187,13 +218,21 @@ async fn list(
     })
 }
 
-async fn create(
+/// What `--from` does to the position of an existing consumer.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Position {
+    Stays,
+    Moves,
+}
+
+async fn configure(
     client: &ApiClient,
     args: &ConsumerArgs,
+    position: Position,
     printer: &Printer,
 ) -> Result<(), CliError> {
     note_utc("--from", args.from.as_deref(), printer);
-    let body = ConsumerBody {
+    let mut body = ConsumerBody {
         filter: args.filter.clone(),
         ack_timeout_s: args
             .ack_timeout
@@ -201,6 +240,7 @@ async fn create(
         max_attempts: args.max_attempts,
         max_pending: args.max_pending,
         from: args.from.clone(),
+        force: false,
     };
     if args.ensure.is_on {
         return args
@@ -208,78 +248,64 @@ async fn create(
             .run(client, printer, async || plan(client, args, &body).await)
             .await;
     }
+    let print = |detail: &ConsumerDetail| consumer_table(std::slice::from_ref(&detail.consumer));
     let route = routes::consumer(&args.stream, &args.consumer);
-    let may_move = args.from.is_some() || args.filter.is_some();
-    let before: Option<ConsumerDetail> = if may_move {
-        client.find_latest(&route).await?
-    } else {
-        None
-    };
-    let created: ConsumerDetail = client.write_once(route.put().json(&body)).await?;
-    printer.result(&created, |created| {
-        consumer_table(std::slice::from_ref(&created.consumer))
-    })?;
-    if let Some(ConsumerDetail {
-        consumer: before, ..
-    }) = before
+    let (found, is_new) = find_or_create(client, &route, &body).await?;
+    if is_new {
+        return printer.result(&found, print);
+    }
+    if !args.yes
+        && let Some(loss) = loss_by_filter(client, args, &found.consumer).await?
     {
-        let warning = if args.from.is_some() {
-            move_warning(&before, &created.consumer)
-        } else {
-            filter_warning(&before, &created.consumer.filter)
-        };
-        if let Some(warning) = &warning {
-            printer.note(warning);
+        printer.note(&format!("consumer {}: {loss}", args.consumer));
+        confirm(false, printer)?;
+    }
+    if position == Position::Stays && body.from.take().is_some() {
+        printer.note(&format!(
+            "{} exists, and keeps its position; `hivemind consumer set` moves it",
+            args.consumer
+        ));
+    }
+    body.force = args.yes && body.from.is_some();
+    let changed: ConsumerDetail = client.write_once(route.put().json(&body)).await?;
+    printer.result(&changed, print)
+}
+
+/// Never changes an existing consumer, even if another client creates it at the same time. Also
+/// returns whether it is new.
+pub(super) async fn find_or_create(
+    client: &ApiClient,
+    route: &Route,
+    body: &ConsumerBody,
+) -> Result<(ConsumerDetail, bool), CliError> {
+    if let Some(found) = client.find_latest(route).await? {
+        return Ok((found, false));
+    }
+    let creation = route.clone().put().json(body).if_revision(Some(0));
+    match client.write_once(creation).await {
+        Err(refusal @ CliError::Refused(_)) => {
+            Ok((client.find_latest(route).await?.ok_or(refusal)?, false))
         }
+        created => Ok((created?, true)),
     }
-    Ok(())
 }
 
-/// Says what `--from` has done to an existing consumer.
-fn move_warning(before: &Consumer, after: &Consumer) -> Option<String> {
-    let open = before.lag + before.pending;
-    let mut effects = Vec::new();
-    if after.revision > before.revision && open > after.lag {
-        effects.push(format!(
-            "skips {} (--from {} goes back)",
-            counted(open - after.lag, "unprocessed record"),
-            before.revision
-        ));
-    } else if after.lag > before.lag {
-        effects.push(format!(
-            "delivers up to {} again",
-            counted(after.lag - before.lag, "record")
-        ));
+/// Says what `--filter` would skip.
+async fn loss_by_filter(
+    client: &ApiClient,
+    args: &ConsumerArgs,
+    found: &Consumer,
+) -> Result<Option<String>, CliError> {
+    let Some(filter) = args.filter.as_deref().filter(|new| *new != found.filter) else {
+        return Ok(None);
+    };
+    let filter = SubjectFilter::new(filter)
+        .map_err(|error| CliError::Usage(format!("--filter: {error}")))?;
+    if !may_skip_records(client, &args.stream, found, &filter).await? {
+        return Ok(None);
     }
-    if before.failed > 0 {
-        effects.push(format!(
-            "forgets {}",
-            counted(before.failed, "failed record")
-        ));
-    }
-    if effects.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "warning: {} already existed, and now {}. With --ensure, it keeps its position",
-        before.name,
-        effects.join(", and ")
-    ))
-}
-
-fn filter_warning(before: &Consumer, filter: &str) -> Option<String> {
-    let Consumer {
-        name,
-        lag,
-        revision,
-        ..
-    } = before;
-    (*lag > 0 && before.filter != filter).then(|| {
-        format!(
-            "warning: {name} has {} after revision {revision}, and skips those outside its new filter",
-            counted(*lag, "unprocessed record")
-        )
-    })
+    let waiting = counted(found.lag, "unprocessed record");
+    Ok(Some(format!("--filter can skip some of its {waiting}")))
 }
 
 async fn plan(
@@ -309,19 +335,14 @@ async fn plan(
         plan.create(route.put().json(body));
         return Ok(plan);
     };
-    if let Some(filter) = &filter
-        && plan.compare(
-            "filter",
-            Some(found.filter.as_str()),
-            Some(filter.as_str()),
-            |filter| format!("'{filter}'"),
-        )
-        && may_skip_records(client, &args.stream, &found, filter).await?
-    {
-        plan.deletes(format!(
-            "--filter can skip some of its {}",
-            counted(found.lag, "unprocessed record")
-        ));
+    plan.compare(
+        "filter",
+        Some(found.filter.as_str()),
+        filter.as_ref().map(SubjectFilter::as_str),
+        |filter| format!("'{filter}'"),
+    );
+    if let Some(loss) = loss_by_filter(client, args, &found).await? {
+        plan.deletes(loss);
     }
     plan.compare(
         "ack-timeout",
@@ -444,12 +465,54 @@ async fn retry(
     )
 }
 
+async fn drop_failed(
+    client: &ApiClient,
+    stream: &StreamName,
+    consumer: &StreamName,
+    revisions: &[u64],
+    is_confirmed: bool,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    if revisions.is_empty() && !is_confirmed {
+        printer.note(&format!("this gives up all failed records of {consumer}"));
+        confirm(false, printer)?;
+    }
+    let wanted: Vec<Revision> = revisions.iter().copied().map(Revision).collect();
+    let dropped = client
+        .library()?
+        .drop_failed(stream.as_str(), consumer.as_str(), &wanted)
+        .await?;
+    let revisions = Vec::from_iter(dropped.iter().map(|revision| revision.0));
+    printer.result(&json!({ "revisions": revisions }), |_| {
+        format!(
+            "dropped {}\n",
+            counted(dropped.len() as u64, "failed record")
+        )
+    })
+}
+
 async fn delete(
     client: &ApiClient,
     stream: &StreamName,
     consumer: &StreamName,
+    is_confirmed: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
+    if !is_confirmed {
+        let found: ConsumerDetail = client.get(&routes::consumer(stream, consumer)).await?;
+        let Consumer {
+            lag,
+            pending,
+            failed,
+            ..
+        } = found.consumer;
+        let unfinished = lag + pending + failed;
+        if unfinished > 0 {
+            let records = counted(unfinished, "unfinished record");
+            printer.note(&format!("this deletes {consumer}, which has {records}"));
+            confirm(false, printer)?;
+        }
+    }
     let deleted: ConsumerDetail = client
         .write_once(
             routes::consumer(stream, consumer)

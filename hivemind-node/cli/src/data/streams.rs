@@ -23,7 +23,7 @@ use super::stream_watch::{self, StreamWatchArgs};
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
-use crate::terminal::input::{confirm, is_at_terminal};
+use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 
 /// The maximum number of lines in one request.
@@ -62,7 +62,7 @@ pub enum StreamSubcommand {
         /// What the stream keeps.
         #[command(flatten)]
         limits: StreamLimits,
-        /// Do not ask before a lower limit deletes records. It asks only on a terminal
+        /// Confirm a lower limit that deletes records
         #[arg(long)]
         yes: bool,
     },
@@ -210,10 +210,7 @@ async fn set(
         ..
     } = stream;
     let versions = kept_versions(client, &stream).await?;
-    if !is_confirmed
-        && is_at_terminal()
-        && let Some(loss) = limits.loss(client, &stream, versions).await?
-    {
+    if !is_confirmed && let Some(loss) = limits.loss(client, &stream, versions).await? {
         printer.note(&format!("stream {name}: {loss}"));
         confirm(false, printer)?;
     }

@@ -166,8 +166,8 @@ function failedRecords(signal, stream, consumer) {
   const [path, region] = [["streams", stream, "consumers", consumer], param("region")];
   /** @type {import("../live.js").Resource<{failed_records: FailedRecord[]}>} */
   const detail = resource(signal, v1(path, inRegion()));
-  const retry = (/** @type {FailedRecord[]} */ records) =>
-    post(v1([...path, "fetch"], { region }), { returned: records.map(({ revision }) => revision), max: 0 }).then(detail.refresh);
+  // An empty list stands for all failed records, also those that the response has no space for.
+  const retry = (/** @type {number[]} */ revisions) => post(v1([...path, "retry"], { region }), { revisions }).then(detail.refresh);
   return () => {
     const [failed, isWritable] = [detail.data?.failed_records, mayWrite(region, stream)];
     return card(
@@ -181,12 +181,12 @@ function failedRecords(signal, stream, consumer) {
               Time: timeColumn((one) => one.time_ms),
               Subject: (one) => h("span.mono", {}, one.subject),
               Attempts: (one) => one.attempts,
-              Actions: isWritable && ((one) => action("Retry", () => retry([one]))),
+              Actions: isWritable && ((one) => action("Retry", () => retry([one.revision]))),
             },
             "No failed records.",
           )
         : pending(detail),
-      isWritable && failed && failed.length > 1 && action("Retry all", () => retry(failed)),
+      isWritable && failed && failed.length > 1 && action("Retry all", () => retry([])),
     );
   };
 }

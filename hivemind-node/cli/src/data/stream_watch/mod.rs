@@ -9,12 +9,13 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::model::{ConsumerBody, ConsumerDetail, Consumers};
+use hivemind_api::model::ConsumerBody;
 use hivemind_client::{ServerSentEvent, routes};
 use hivemind_core::regions::StreamName;
 use hivemind_process::process_tree;
 
 use self::reader::Reader;
+use super::consumers;
 use super::record_output::print_received;
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::{follow, wait_for_node};
@@ -130,36 +131,30 @@ async fn find_or_create(
     args: &StreamWatchArgs,
     printer: &Printer,
 ) -> Result<u64, CliError> {
-    let consumers: Consumers = client.get(&routes::consumers(&args.stream)).await?;
-    let Some(existing) = consumers
-        .consumers
-        .iter()
-        .find(|existing| existing.name == consumer.as_str())
-    else {
-        let body = ConsumerBody {
-            filter: args.filter.clone(),
-            from: args.from.clone(),
-            ..ConsumerBody::default()
-        };
-        let request = routes::consumer(&args.stream, consumer).put().json(&body);
-        return client
-            .write_once(request)
-            .await
-            .map(|created: ConsumerDetail| created.consumer.ack_timeout_s);
+    let body = ConsumerBody {
+        filter: args.filter.clone(),
+        from: args.from.clone(),
+        ..ConsumerBody::default()
     };
+    let route = routes::consumer(&args.stream, consumer);
+    let (found, is_new) = consumers::find_or_create(client, &route, &body).await?;
+    let existing = found.consumer;
+    if is_new {
+        return Ok(existing.ack_timeout_s);
+    }
     if args
         .filter
         .as_ref()
         .is_some_and(|filter| *filter != existing.filter)
     {
         return Err(CliError::Usage(format!(
-            "{consumer} has the filter {:?}; `hivemind consumer create` changes it",
+            "{consumer} has the filter {:?}; `hivemind consumer set` changes it",
             existing.filter
         )));
     }
     if args.from.is_some() {
         printer.note(&format!(
-            "{consumer} continues at its position; `hivemind consumer create` changes it"
+            "{consumer} continues at its position; `hivemind consumer set` changes it"
         ));
     }
     Ok(existing.ack_timeout_s)

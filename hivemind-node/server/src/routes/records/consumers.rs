@@ -11,7 +11,7 @@ use hivemind_api::registry::TABLE;
 use hivemind_client::internal::{ReaderTurns, Refusal, is_fetch_useful, requests};
 use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
 use hivemind_core::regions::{
-    ConsumerConfig, ConsumerStatus, Delivery, Record, Revision, Settlement, StreamName,
+    ConsumerConfig, ConsumerStatus, Delivery, ReadStart, Record, Revision, Settlement, StreamName,
     SubjectFilter,
 };
 use hivemind_core::wire::feature::V0_1_3;
@@ -179,7 +179,7 @@ async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let failed = RegionAccess::new(request).read(query).await?;
     // Another one may have failed since the first query.
-    consumer.failed = failed.len() as u64;
+    consumer.failed = consumer.failed.max(failed.len() as u64);
     let failed_records = failed.into_iter().map(|failed| FailedRecord {
         revision: failed.revision.0,
         subject: failed.subject.to_string(),
@@ -202,6 +202,7 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         max_attempts,
         max_pending,
         from,
+        force,
     } = request.body()?;
     let (stream, name) = changeable_consumer(request)?;
     // Settings that the client does not name stay.
@@ -210,7 +211,10 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         .into_iter()
         .find(|status| status.name == name);
     let exists = existing.is_some();
-    let default = existing.map(|status| status.config).unwrap_or_default();
+    let default = existing
+        .as_ref()
+        .map(|status| status.config.clone())
+        .unwrap_or_default();
     let config = ConsumerConfig {
         filter: filter
             .map(|filter| SubjectFilter::new(&filter))
@@ -223,7 +227,7 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         max_pending: max_pending.unwrap_or(default.max_pending),
         secret: None,
     };
-    let start = match from {
+    let mut start = match from {
         Some(from) => Some(
             RegionAccess::new(request)
                 .position(&stream, Start::parse(&from).map_err(bad_body)?)
@@ -233,6 +237,13 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let region = RegionAccess::new(request);
     let must_be_new = request.expected.is_some();
+    if let (Some(existing), Some(wanted)) = (&existing, start)
+        && !must_be_new
+        && !force
+    {
+        region.require_write(stream.clone()).await?;
+        start = move_without_loss(existing, wanted)?;
+    }
     let is_applied = if must_be_new && request.view()?.cluster_state.has_feature(V0_1_3) {
         region
             .propose(requests::CreateConsumer {
@@ -262,6 +273,31 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         ));
     }
     consumer(request).await
+}
+
+/// Refuses a position that could skip records which the consumer has not done. `None` if it is
+/// there already.
+fn move_without_loss(
+    consumer: &ConsumerStatus,
+    wanted: ReadStart,
+) -> Result<Option<ReadStart>, ApiError> {
+    let open = consumer.lag + consumer.pending;
+    // Each move empties the list of failed records, and these can be anywhere before the floor.
+    let at_risk = match wanted {
+        ReadStart::Oldest => 0,
+        ReadStart::After(revision) if revision <= consumer.floor => consumer.failed,
+        ReadStart::After(_) | ReadStart::Newest => open + consumer.failed,
+    };
+    if at_risk > 0 {
+        let detail = format!(
+            "the consumer {} exists, and this position can skip its unfinished or failed records ({at_risk}); to \
+             confirm that, pass --yes, or `\"force\": true` over HTTP",
+            consumer.name
+        );
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
+    // A move to the end would skip a record that has arrived since this check.
+    Ok(Some(wanted).filter(|wanted| *wanted != ReadStart::Newest))
 }
 
 /// Returns the consumer as it was.
