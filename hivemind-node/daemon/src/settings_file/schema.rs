@@ -194,9 +194,8 @@ fn http_settings() -> Vec<Setting> {
         ),
         Setting::new(
             "park_web_hooks_after",
-            "1 d",
-            "A webhook is parked if its receiver has not accepted a change for this long. It \
-             waits then for `hivemind hook resume`. 1 min to 30 d.",
+            "never",
+            "Park a webhook of the registry if its receiver has not accepted a change for this long, until `hivemind hook resume`. 1 min to 30 d, or never.",
         ),
         Setting::new(
             "web_hook_proxy",

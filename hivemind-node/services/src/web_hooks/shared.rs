@@ -11,8 +11,8 @@ use super::request::NotificationSender;
 /// Settings for deliveries.
 #[derive(Clone, Debug)]
 pub struct DelivererSettings {
-    /// A hook is parked if its receiver has not accepted a change for this long.
-    pub park_after: Duration,
+    /// A hook is parked if its receiver has not accepted a change for this long. `None`: never.
+    pub park_after: Option<Duration>,
     /// The TCP ports of the node.
     pub own_ports: Vec<u16>,
     /// The addresses of its HTTP API, with their schemes. The first is the main one.

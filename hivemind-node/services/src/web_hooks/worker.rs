@@ -353,11 +353,11 @@ impl Worker {
             tracing::debug!(%hook, %error, "cannot record a failed delivery");
         }
         let attempts = change.map_or(0, |(attempts, _)| attempts);
-        let is_over = change.is_some_and(|(attempts, time)| {
-            let since = time.max(self.hook.since()).0;
-            let limit =
-                u64::try_from(self.shared.settings.park_after.as_millis()).unwrap_or(u64::MAX);
-            attempts >= MIN_ATTEMPTS && self.node.wall_time().0.saturating_sub(since) >= limit
+        let limit = self.shared.settings.park_after;
+        let is_over = change.zip(limit).is_some_and(|((_, time), limit)| {
+            let since = time.max(self.hook.since());
+            let waited = Duration::from_millis(self.node.wall_time().0.saturating_sub(since.0));
+            attempts >= MIN_ATTEMPTS && waited >= limit
         });
         if (is_over || error.is_final()) && self.park(&error.to_string()).await {
             tracing::warn!(%hook, "parked a webhook: {error}");

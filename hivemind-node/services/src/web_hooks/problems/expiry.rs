@@ -1,19 +1,13 @@
 //! What a hook reports when a credential expires.
 
-use std::time::Duration;
-
 use hivemind_api::rfc3339;
 use hivemind_core::internal::{ProblemSeverity, ProblemSubject};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::credential_terms::Period;
 
 use super::ledger::{Entry, Ledger, State};
 use crate::web_hooks::hook::WebHook;
-
-/// How long after the expiry a parked hook retries its final notice.
-const FINAL_NOTICE_PERIOD: Duration = Duration::from_hours(24);
 
 /// A warning about a secret also ends when that secret expires, which solves nothing. In that case,
 /// this returns the message that replaces the warning.
@@ -52,17 +46,12 @@ pub(super) fn expiry_message(
 
 /// The notice that a hook stops, because the credential that created it has expired. It reveals no
 /// other problem. `None` if the ledger shows that it was delivered, or if it is not due.
-pub(super) fn final_notice(
-    hook: &WebHook,
-    ledger: &Ledger,
-    view: &View,
-    now: Timestamp,
-) -> Option<Ledger> {
+pub(super) fn final_notice(hook: &WebHook, ledger: &Ledger, view: &View) -> Option<Ledger> {
     let expiry = hook.credential_expiry(view)?;
     let subject = ProblemSubject::Hook(hook.id().to_owned());
     let id = format!("{subject}/parked");
     let is_delivered = ledger.get(&id).is_some_and(|entry| entry.since == expiry);
-    if is_delivered || now > Period::new(expiry, FINAL_NOTICE_PERIOD).end {
+    if is_delivered {
         return None;
     }
     let message = format!(

@@ -216,9 +216,8 @@ impl Reporter {
     /// Tells the receiver once that its hook is parked. After a resume, that ends like a problem.
     async fn send_final_notice(&mut self, store: &mut LedgerStore) {
         let Some(view) = self.node.view() else { return };
-        let now = self.node.wall_time();
         let is_sender = self.has_quorum() && is_delivered_here(&self.hook, &view);
-        if !is_sender || final_notice(&self.hook, store.ledger(), &view, now).is_none() {
+        if !is_sender || final_notice(&self.hook, store.ledger(), &view).is_none() {
             return self.rest();
         }
         if Instant::now() < self.retry_at {
@@ -226,7 +225,7 @@ impl Reporter {
         }
         // Another sender may have delivered it.
         store.refresh(Consistency::Latest).await;
-        if let Some(notice) = final_notice(&self.hook, store.ledger(), &view, now) {
+        if let Some(notice) = final_notice(&self.hook, store.ledger(), &view) {
             self.send(&notice, store, &view).await;
         }
     }
