@@ -34,7 +34,10 @@ const GROUPS: [(&str, &str); 6] = [
         "Services",
         "services service routes acme explain configs check watch app srv hook",
     ),
-    ("Data", "kv stream consumer queue lock session logs region"),
+    (
+        "Data",
+        "kv stream consumer queue lock once session logs region",
+    ),
     ("Commands on hosts", "run runs signing-key"),
     ("Recovery", "backup restore recover recovery-key"),
 ];
@@ -87,6 +90,18 @@ fn listing(groups: &[(&str, &str)], rest: &str) -> Command {
             ]
             .concat(),
         )
+}
+
+/// Prints the parser's error or help, and returns the exit status.
+pub(crate) fn report(error: Error, arguments: &[OsString]) -> u8 {
+    let error = explain(error, arguments);
+    let _ = error.print();
+    let words = command_tips::words_of(&Cli::command(), arguments);
+    match words.first().map(String::as_str) {
+        _ if !error.use_stderr() => 0,
+        Some("once") => crate::data::once::FAILED,
+        _ => 2,
+    }
 }
 
 /// What to print if the parser has not found a command to run: the complete help, or the parser's

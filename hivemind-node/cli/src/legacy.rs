@@ -65,13 +65,14 @@ fn command_with_aliases() -> Command {
         )
 }
 
-/// Parses the command line, in today's form or the former one.
-pub(crate) fn parse_command_line() -> Cli {
+/// Parses the command line, in today's form or the former one. After a help or a mistake, it
+/// returns the exit status.
+pub(crate) fn parse_command_line() -> Result<Cli, u8> {
     let arguments = Vec::from_iter(std::env::args_os());
     let matches = command_with_aliases()
         .try_get_matches_from(&arguments)
         .or_else(|error| backup_named_verify(&arguments).ok_or(error));
-    let matches = matches.unwrap_or_else(|error| help::explain(error, &arguments).exit());
+    let matches = matches.map_err(|error| help::report(error, &arguments))?;
     let mut cli =
         translate(&matches).unwrap_or_else(|error| error.format(&mut Cli::command()).exit());
     if cli.server.credential_file.is_none()
@@ -89,7 +90,7 @@ pub(crate) fn parse_command_line() -> Cli {
         Ordering::Relaxed,
     );
     HAS_FORMER_NAMES.store(has_former_name, Ordering::Relaxed);
-    cli
+    Ok(cli)
 }
 
 /// Without a further file, the word `verify` after `backup` is the file to create, as it was before

@@ -5,6 +5,7 @@ pub(crate) mod hooks;
 pub(crate) mod kv;
 pub(crate) mod lock;
 pub(crate) mod logs;
+pub(crate) mod once;
 pub(crate) mod queue;
 mod record_output;
 pub(crate) mod regions;
