@@ -135,8 +135,7 @@ class Company(Cluster):
     def _start_stock_ledger(self) -> None:
         self.administer("region", "create", "ledger", "--state-machine")
         self.administer("stream", "create", DELIVERIES)
-        # An outage of the ledger can outlast any number of attempts.
-        self.administer("consumer", "create", DELIVERIES, "ledger", "--max-attempts", "0")
+        self.administer("consumer", "create", DELIVERIES, "ledger")
         for host in self.layout.stock_hosts:
             node = StockHost(self, host.name, self.routers[host.site].add_machine())
             node.admission_options += ["--site", host.site.name]

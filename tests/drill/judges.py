@@ -132,6 +132,7 @@ JUDGES: list[Judge] = [
     bank.the_lock_has_one_holder,
     bank.clients_of_consul_elect_one_leader,
     bank.the_consumer_gets_each_order,
+    bank.jobs_outlast_their_database,
     bank.acknowledged_data_is_there_once,
     bank.voters_have_equal_copies,
     bank.no_difference_is_reported,

@@ -23,7 +23,7 @@ PLANNED_DELAY = 10
 #: The run of CI. It is written out, so that a new kind of event displaces none of these.
 FIXED = [
     "rolling-restart:all:30",
-    "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25+backup:voter3:5",
+    "rollout:cart:30+machine-dies:app4:25+conflicting-route:app2:25+backup:voter3:5+database-down:all:8",
     "voyage:all:12+service-daemons-killed:web:12+application-crashes:blogs@spot1:16+stock-upgraded:all:10",
     "udp-dropped:all:18",
     "block-damaged:follower,misplaced,records:15+stock-killed:stock1:3",

@@ -69,6 +69,10 @@ class Story:
     def end_with_stock(self, counts: dict[str, int]) -> None:
         self.books.final_inventories = [Inventory(host.name, 200, dict(counts)) for host in COMPANY.stock_hosts]
 
+    def give_up_order(self) -> None:
+        self.ledger.deliveries.clear()
+        self.ledger.failed_attempts[ORDER.subject] = 10
+
     def renumber_order(self) -> None:
         entries = self.ledger.final_copies[0].entries
         entries[5] = entries.pop(1)
@@ -112,6 +116,7 @@ FAULTS: dict[object, Callable[[Story], None]] = {
     bank.the_lock_has_one_holder: lambda story: story.ledger.holds.append(Hold(Span(20.5, 22), token=8)),
     bank.clients_of_consul_elect_one_leader: lambda story: story.ledger.consul_holds.append(Hold(Span(20.5, 22), token=2)),
     bank.the_consumer_gets_each_order: lambda story: story.ledger.deliveries.clear(),
+    bank.jobs_outlast_their_database: Story.give_up_order,
     bank.acknowledged_data_is_there_once: lambda story: story.ledger.copies.append(Copy("voter1", 100, {})),
     bank.voters_have_equal_copies: Story.renumber_order,
     bank.no_difference_is_reported: lambda story: story.record.problem_lists.append(ProblemList(Span(50, 51), OSLO, [DIFFERENCE])),

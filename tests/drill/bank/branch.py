@@ -21,6 +21,8 @@ CONSUL_LOCK = "/v1/kv/database/leader"
 SESSION_TTL = 15
 LOCK_LIFETIME = 5
 LOCK_HELD = 0.5
+#: One run of the work fetches at most this often.
+MAX_FETCHES = 30
 
 
 @dataclass(frozen=True)
@@ -96,15 +98,23 @@ class Branch:
         self.append(client, Entry(ORDERS, uuid.uuid4().hex, self.site.name))
 
     def consume(self, client: Client) -> None:
-        """The branches share one consumer."""
-        start = self.now()
+        """The branches share one consumer, with its default limit of attempts. Retries have no pauses, so seconds stand for hours."""
         reader = {"reader": self.site.name}
-        records = client.send("POST", f"{CONSUMER}/fetch?wait=1s", {**reader, "max": 100}).json()["records"]
-        span = Span(start)
-        self.ledger.deliveries.extend([Delivery(record["subject"], span) for record in records])
-        if records:
-            client.send("POST", f"{CONSUMER}/fetch", {**reader, "max": 0, "done": [record["revision"] for record in records]}).json()
+        for _ in range(MAX_FETCHES):
+            span = Span(self.now())
+            records = client.send("POST", f"{CONSUMER}/fetch?wait=1s", {**reader, "max": 100}).json()["records"]
+            if not records:
+                return
+            result = "failed" if self.ledger.is_database_down else "done"
+            if result == "failed":
+                self.ledger.failed_attempts.update({record["subject"]: record["attempt"] for record in records})
+            else:
+                self.ledger.deliveries.extend([Delivery(record["subject"], span) for record in records])
+            client.send("POST", f"{CONSUMER}/fetch", {**reader, "max": 0, result: [record["revision"] for record in records]}).json()
             span.end = self.now()
+            # Retried orders come in small batches, so more of them may wait.
+            if result == "done" and all(record["attempt"] == 1 for record in records):
+                return
 
     def append(self, client: Client, entry: Entry) -> None:
         self._write(client, entry, f"/api/v1/streams/{entry.stream}/records/{entry.subject}", entry.value.encode())

@@ -50,7 +50,8 @@ def _one_at_a_time(holds: list[Hold]) -> Iterator[Note]:
 
 def the_consumer_gets_each_order(record: Record) -> Iterator[Note]:
     for write in record.ledger.undelivered_orders():
-        yield Note(write.span.end, f"the order {write.entry.subject} was never delivered")
+        if write.entry.subject not in record.ledger.failed_attempts:
+            yield Note(write.span.end, f"the order {write.entry.subject} was never delivered")
     done_at: dict[str, float] = {}
     for delivery in sorted(record.ledger.deliveries, key=lambda delivery: delivery.span.start):
         if delivery.subject in done_at and done_at[delivery.subject] < delivery.span.start:
@@ -58,6 +59,12 @@ def the_consumer_gets_each_order(record: Record) -> Iterator[Note]:
         # A late reader cannot settle an order that another one has by then.
         if delivery.span.end - delivery.span.start < ACK_TIMEOUT:
             done_at.setdefault(delivery.subject, delivery.span.end)
+
+
+def jobs_outlast_their_database(record: Record) -> Iterator[Note]:
+    for write in record.ledger.undelivered_orders():
+        if attempts := record.ledger.failed_attempts.get(write.entry.subject):
+            yield Note(write.span.end, f"the order {write.entry.subject} was never done after {attempts} failed attempts")
 
 
 def acknowledged_data_is_there_once(record: Record) -> Iterator[Note]:

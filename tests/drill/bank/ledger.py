@@ -17,6 +17,8 @@ ACCOUNTS = [f"bank/accounts/{name}" for name in ("anna", "ben", "cleo", "dag")]
 RECEIPTS = "bank/receipts/"
 #: The seconds after which the consumer delivers an order again.
 ACK_TIMEOUT = 10
+#: An outage of the database lasts until an order has failed this often, and so is a problem.
+MANY_ATTEMPTS = 10
 
 
 @dataclass(frozen=True)
@@ -99,7 +101,11 @@ class Ledger:
     holds: list[Hold] = field(default_factory=list)
     #: Those of the lock on Consul's port. The token is its `LockIndex`.
     consul_holds: list[Hold] = field(default_factory=list)
+    #: Those that a worker has processed.
     deliveries: list[Delivery] = field(default_factory=list)
+    is_database_down: bool = False
+    #: The last attempt of each order that has failed without the database.
+    failed_attempts: dict[str, int] = field(default_factory=dict)
     #: Those that were read during events.
     copies: list[Copy] = field(default_factory=list)
     #: One for each voter, after the last write.

@@ -3,6 +3,7 @@
 from .applications import ApplicationCrashes, ApplicationFlaps, MachineDies
 from .backups import Backup, OfflineBackup
 from .daemons import DaemonKilled, DaemonPaused, DaemonRestarted, RollingRestart, ServiceDaemonsKilled, VotersLost
+from .database import DatabaseDown
 from .event import Event
 from .network import LinkCut, UdpDropped
 from .operations import BrokenRollout, ConflictingRoute, HostReplaced, Rollout, Rotation
@@ -35,6 +36,7 @@ EVENTS: list[type[Event]] = [
     DiskFills,
     DisksSlow,
     ClockJumps,
+    DatabaseDown,
     StockKilled,
     StockReplaced,
     StockRestarted,
