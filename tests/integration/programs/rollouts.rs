@@ -117,8 +117,15 @@ fn a_broken_release_touches_one_host_and_the_next_rollout_starts_there() {
     let spare = add_instance(&cluster, &web1, "web1");
     add_instance(&cluster, &web1, "web1");
     add_instance(&cluster, &web2, "web2");
-    web1.hivemind(&["service", "drain", &spare, "--reason", "rollout 1.1"])
-        .success();
+    web1.hivemind(&[
+        "service",
+        "drain",
+        &spare,
+        "--reason",
+        "rollout 1.1",
+        "--allow-outage",
+    ])
+    .success();
     wait_for_statuses(&cluster, "draining passing passing");
     assert_fails(
         &roll_out(&cluster, "--at-once 2", "good"),
@@ -252,8 +259,15 @@ fn a_rollout_of_the_root_service_survives_the_daemon_and_keeps_the_drain_of_an_o
         || "the command does not start".to_owned(),
         || cluster.voter.path("starts").metadata().ok(),
     );
-    web1.hivemind(&["service", "drain", "web", "--reason", "new disk"])
-        .success();
+    web1.hivemind(&[
+        "service",
+        "drain",
+        "web",
+        "--reason",
+        "new disk",
+        "--allow-outage",
+    ])
+    .success();
     drop(daemon);
     fs::write(cluster.voter.path("go"), "").unwrap();
     let _daemon = web1.start_daemon();
@@ -323,7 +337,7 @@ fn a_rollout_and_a_drain_name_a_dns_server_that_has_failed() {
     add_instance(&cluster, &web2, "web2");
     wait_for_statuses(&cluster, "passing passing");
     assert!(roll_out(&cluster, "", "good").success().contains("dns1"));
-    let drained = web1.hivemind(&["drain", "--wait"]);
+    let drained = web1.hivemind(&["drain", "--wait", "--allow-outage"]);
     assert!(
         drained.status == 0 && drained.stderr.contains("dns1"),
         "{drained:?}"
@@ -406,7 +420,7 @@ fn a_host_that_catches_up_stays_drained_until_no_turn_follows_or_it_is_needed() 
             cancel(&second);
             daemon = web2.start_daemon();
         } else {
-            web1.hivemind(&["drain"]).success();
+            web1.hivemind(&["drain", "--allow-outage"]).success();
         }
         cluster.voter.poll(&["services", "web"], |list: &Value| {
             list["services"][1]["status"] == "passing"
@@ -483,7 +497,8 @@ fn a_rollout_leaves_no_tag_without_an_instance_unless_that_is_allowed() {
 
     // This credential cannot list the services, so the hosts decide.
     let grant = ["--grant", "write global/runs"];
-    let deployer = crate::sessions::credential(&cluster.voter, "deployer", &grant);
+    let credential = crate::sessions::credential(&cluster.voter, "deployer", &grant);
+    let deployer = format!("{credential} --endpoint http://{}", cluster.http);
     assert_fails(
         &roll_out(&cluster, &format!("--on web1 {deployer}"), "good"),
         1,

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
-use hivemind_test_support::host::Host;
+use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _, TimedReader};
 use hivemind_test_support::wait::until;
@@ -18,11 +18,16 @@ pub(crate) struct Cluster {
     pub(crate) voter: Host,
     _daemon: Process,
     pub(crate) key: String,
+    /// The TCP address of the voter's HTTP API.
+    pub(crate) http: String,
 }
 
 impl Cluster {
     pub(crate) fn new() -> Self {
-        let (voter, daemon) = Host::first_voter();
+        let voter = Host::new();
+        let http = format!("127.0.0.1:{}", free_port());
+        voter.init_with_http(&http).success();
+        let daemon = voter.start_daemon();
         let file = voter.path("key").display().to_string();
         let key = voter
             .hivemind(&["signing-key", "--signing-key-file", &file])
@@ -33,6 +38,7 @@ impl Cluster {
             voter,
             _daemon: daemon,
             key,
+            http,
         }
     }
 
@@ -496,7 +502,10 @@ fn a_new_host_does_not_take_the_runs_of_an_evicted_one_with_its_name() {
     cluster.run("--on web1", "true").success();
     drop(daemon);
     let waiting = cluster.detach("--on web1 --expires 2d", "true");
-    cluster.voter.hivemind(&["evict", "web1"]).success();
+    cluster
+        .voter
+        .hivemind(&["evict", "web1", "--yes", "--yes"])
+        .success();
     let _successor = cluster.start("web1");
     cluster.wait_for(&waiting, "cancelled");
 }
