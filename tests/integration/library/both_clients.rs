@@ -136,6 +136,49 @@ async fn typed_values_and_renewals_work_in_any_table() {
 }
 
 #[tokio::test]
+async fn no_list_or_watcher_of_a_table_is_partial_unless_the_client_allows_it() {
+    let site = Site::start().await;
+    let admin = site.http.region("global");
+    let grants = Grants::new(["read global/kv".parse().unwrap()]).unwrap();
+    let label = Label::new("reader").unwrap();
+    let reader = site.node.create_credential(label, None, grants);
+    let secret = reader.await.unwrap().secret;
+    for (number, client) in site.clients().into_iter().enumerate() {
+        let client = client.with_credential(&secret.line());
+        let prefix = format!("app{number}/");
+        let filter = format!("{prefix}>");
+        admin.put(&format!("{prefix}open"), "1").await.unwrap();
+        let mut running = client.watch_keys(&prefix);
+        let mut unaffected = client.watch_keys(&format!("{prefix}o"));
+        running.next().await.unwrap();
+        unaffected.next().await.unwrap();
+        let mark = format!(".protected//{prefix}secret");
+        admin.put(&mark, "").await.unwrap();
+
+        let errors = [
+            within("a refusal", running.next()).await.err(),
+            client.watch("kv", &filter).unwrap().next().await.err(),
+            client.list(&prefix).await.err(),
+            client.list_allowing_stale(&prefix).await.err(),
+        ];
+        let kinds = errors.map(|error| error.map(|error| error.kind()));
+        assert_eq!(kinds, [Some(ApiErrorKind::Forbidden); 4]);
+        let partial = client.allow_partial();
+        let open = partial.list(&prefix).await.unwrap();
+        assert_eq!(open.len(), 1);
+        let mut watcher = partial.watch("kv", &filter).unwrap();
+        assert_eq!(watcher.next().await.unwrap().records, open);
+
+        // The watcher of the other keys lists them again, and passes its next check.
+        assert_eq!(unaffected.next().await.unwrap().records, open);
+        let is_idle = tokio::time::timeout(Duration::from_millis(1_100), unaffected.next());
+        assert!(is_idle.await.is_err());
+        admin.put(&format!("{prefix}open"), "2").await.unwrap();
+        assert_eq!(unaffected.next().await.unwrap().records[0].body, "2");
+    }
+}
+
+#[tokio::test]
 async fn a_session_holds_its_keys_until_it_is_dropped_or_ended() {
     let site = Site::start().await;
     for client in site.clients() {

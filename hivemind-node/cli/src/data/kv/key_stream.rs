@@ -19,7 +19,7 @@ const OFFLINE_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct KeyStream<'a> {
     client: &'a ApiClient,
     path: &'a str,
-    /// `None` if the stream cannot be partial, as that of a single key.
+    /// `None` if the stream cannot be partial, for example because it has a single key.
     partial: Option<PartialArgs>,
     /// What the user knows to be omitted.
     left_out: Option<LeftOut>,

@@ -19,6 +19,7 @@ use super::consumers;
 use super::record_output::print_received;
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::{follow, wait_for_node};
+use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
 use crate::stop_signals::StopSignals;
 use crate::terminal::printer::Printer;
@@ -56,6 +57,8 @@ pub struct StreamWatchArgs {
     /// Stop after this number of records
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub count: Option<u64>,
+    #[command(flatten)]
+    pub partial: PartialArgs,
 }
 
 /// Prints records until Ctrl-C.
@@ -77,6 +80,7 @@ pub(crate) async fn watch(
     let path = routes::records(&args.stream)
         .with("from", from)
         .with_optional("filter", args.filter.as_ref());
+    let path = args.partial.route(path);
     let open = async |after: &mut Option<String>| client.stream(&path, after.as_deref()).await;
     let mut left = args.count;
     let print = |event: &ServerSentEvent| {
