@@ -144,7 +144,7 @@ def add_data(phase: str, number: int) -> None:
     start(f"{phase}-evicted")
     until("on eu1 members", f"{phase}-evicted")
     stop(f"{phase}-evicted")
-    sh(f"on eu1 evict {phase}-evicted; rm -r {phase}-evicted")
+    sh(f"on eu1 evict --yes {phase}-evicted; rm -r {phase}-evicted")
     # Receipts last for ten minutes, so they come last.
     for region in REGIONS:
         add_receipts(phase, region)
@@ -182,15 +182,15 @@ def create_cluster() -> None:
     until("on eu1 runs hosts web1", "shellcommand")
     add_data("log", 4)
     sh("""
-        on eu1 ca rotate; on eu1 member set web1 --grant 'write global/log-orders'
-        on web1 service add web --port 8080 --tag v2 --weight 3; on web1 service add old --port 8081; on web1 service drain old --reason 'old version'
+        on eu1 ca rotate --yes; on eu1 member set web1 --grant 'write global/log-orders'
+        on web1 service add web --port 8080 --tag v2 --weight 3; on web1 service add old --port 8081; on web1 service drain old --allow-outage --reason 'old version'
         on web1 service add worker --port 1 --check-ttl 3600; on web1 service report worker --status warning --output 'disk'
         on web1 service create shop --id shop-1 --address 192.0.2.70 --port 80 --tag 'rule=Host(`a`)' --meta stage=live --check-ttl 1d
         on web1 service report --id shop-1 --status passing --output fine
-        on web1 service create shop --id shop-2 --address 192.0.2.71 --port 80; on web1 service drain --id shop-2 --reason moved
+        on web1 service create shop --id shop-2 --address 192.0.2.71 --port 80; on web1 service drain --id shop-2 --allow-outage --reason moved
         on web1 service create node_exporter --address 192.0.2.72 --port 9100 --tag v1.2 --meta rack=a7
         on web1 service create rpc --id rpc-1 --port 9 --weight 5 --check grpc://127.0.0.1:9/shop --check-ttl 1d
-        on eu1 service add cache --port 6379; on eu1 drain eu1 --reason 'new disk'
+        on eu1 service add cache --port 6379; on eu1 drain eu1 --allow-outage --reason 'new disk'
         logger -n 127.0.0.1 -P 5514 -d -t shop delivered
     """)
     until("api eu1 /api/v1/streams/events/records", "delivered")

@@ -55,8 +55,8 @@ def add_rollouts(phase: str) -> None:
 def add_reports() -> None:
     """Two drained services. One has reported before its drain, and the other during it."""
     sh("""
-        on web1 service create before --port 1 --check-ttl 1d; on web1 service report before --status passing; on web1 service drain before
-        on web1 service create during --port 2 --check-ttl 1d; on web1 service drain during; on web1 service report during --status passing
+        on web1 service create before --port 1 --check-ttl 1d; on web1 service report before --status passing; on web1 service drain before --allow-outage
+        on web1 service create during --port 2 --check-ttl 1d; on web1 service drain during --allow-outage; on web1 service report during --status passing
     """)
 
 

@@ -148,7 +148,7 @@ def cluster_scenario(output: Path) -> None:
         scenario.start(f"{phase}-dormant")
         scenario.poll(f"api oslo1 /api/v1/members/{phase}-dormant | jq -c '{{id, state}}'", "reachable")
         # This fails for a name that the voters do not remember.
-        scenario.run(f"on oslo1 evict {phase}-gone >&2")
+        scenario.run(f"on oslo1 evict --yes {phase}-gone >&2")
     scenario.save("cluster")
 
 

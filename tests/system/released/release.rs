@@ -134,7 +134,7 @@ impl Machine {
     pub(crate) fn perform(&mut self, scenario: &str) {
         assert!(!scenario.is_empty());
         for line in scenario.lines() {
-            let step: Value = serde_json::from_str(line).unwrap();
+            let step: Value = serde_json::from_str(&with_upgrade_steps(line)).unwrap();
             match (
                 step["start"].as_str(),
                 step["poll"].as_str(),
@@ -162,6 +162,11 @@ impl Machine {
             output.stdout, output.stderr, output.status
         )
     }
+}
+
+/// Changes the commands of a scenario as the changelog tells the authors of scripts to.
+fn with_upgrade_steps(step: &str) -> String {
+    step.replace(" evict ", " evict --yes ")
 }
 
 fn is_expected(output: &CommandOutput, expected: &Value) -> bool {
