@@ -504,7 +504,7 @@ fn a_new_host_does_not_take_the_runs_of_an_evicted_one_with_its_name() {
     let waiting = cluster.detach("--on web1 --expires 2d", "true");
     cluster
         .voter
-        .hivemind(&["evict", "web1", "--yes", "--yes"])
+        .hivemind(&["evict", "web1", "--yes"])
         .success();
     let _successor = cluster.start("web1");
     cluster.wait_for(&waiting, "cancelled");

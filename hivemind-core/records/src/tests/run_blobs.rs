@@ -242,11 +242,7 @@ fn only_targets_and_senders_read_a_file_and_only_senders_read_output() {
         [true, false, false]
     );
     assert_eq!(
-        allowed(Query::FollowRun {
-            id: run,
-            after: 0,
-            wait: false
-        }),
+        allowed(Query::ReceivedBytes { id: run }),
         [true, false, false]
     );
     assert_eq!(
