@@ -33,7 +33,7 @@ fn a_new_cluster_has_all_features() {
         !listed.features.is_empty() && listed.features.iter().all(|state| state.feature.enabled),
         "{listed:?}"
     );
-    assert_eq!(folder_format(&voter), "6");
+    assert_eq!(folder_format(&voter), "7");
     assert_eq!(
         voter.hivemind(&["features", "hold", RECORDS_2]).status,
         1,

@@ -56,6 +56,8 @@ impl Removal {
                 format!("/api/v1/members/{name}/evict")
             }
         };
+        let show_progress = || printer.progress(format!("removing {name}"));
+        let progress = show_progress();
         let mut warnings = Vec::new();
         let lookup = Lookup::run(self.add_warnings(client, name, &mut warnings)).await;
         let warn = || {
@@ -64,22 +66,21 @@ impl Removal {
             }
             lookup.or_note("what the cluster loses with the host", printer);
         };
-        let send = async || {
-            let _progress = printer.progress(format!("removing {name}"));
-            client.post::<ActionResult>(&path, &body).await
-        };
         if is_confirmed {
-            let result = send().await?;
+            let result = client.post(&path, &body).await?;
+            drop(progress);
             warn();
             return Ok(result);
         }
         // The user is not asked to confirm what the voters would refuse.
         let dry_run = format!("{path}?dry_run=true");
         client.query::<ActionResult>(&dry_run, &body).await?;
+        drop(progress);
         printer.note(&self.effect(name));
         warn();
         confirm(false, printer)?;
-        send().await
+        let _progress = show_progress();
+        client.post(&path, &body).await
     }
 
     /// Adds the consequences that the user may not expect. Those found before an error stay.
