@@ -144,7 +144,7 @@ async fn no_list_or_watcher_of_a_table_is_partial_unless_the_client_allows_it() 
     let reader = site.node.create_credential(label, None, grants);
     let secret = reader.await.unwrap().secret;
     for (number, client) in site.clients().into_iter().enumerate() {
-        let client = client.with_credential(&secret.line());
+        let client = client.with_credential(secret.line());
         let prefix = format!("app{number}/");
         let filter = format!("{prefix}>");
         admin.put(&format!("{prefix}open"), "1").await.unwrap();
