@@ -28,6 +28,7 @@ use crate::data::hooks::HookSubcommand;
 use crate::data::kv::KvSubcommand;
 use crate::data::lock::LockArgs;
 use crate::data::logs::LogsArgs;
+use crate::data::once::OnceArgs;
 use crate::data::queue::QueueSubcommand;
 use crate::data::regions::RegionSubcommand;
 use crate::data::registry::{AppSubcommand, SrvSubcommand};
@@ -171,6 +172,9 @@ pub enum CliSubcommand {
         /// Reason, for other operators. `hivemind services` and `hivemind members` show it
         #[arg(long, value_name = "TEXT", value_parser = Label::new)]
         reason: Option<Label>,
+        /// Also drain the last healthy instance of a service or tag
+        #[arg(long)]
+        allow_outage: bool,
     },
     /// Send clients to a drained host again
     #[command(after_help = "Example:\n  hivemind resume web1")]
@@ -276,6 +280,20 @@ Example:
         after_help = "Example:\n  hivemind lock backup --wait 10m -- /usr/local/bin/backup --all"
     )]
     Lock(LockArgs),
+    /// Run a scheduled job on only one of the hosts that start it
+    ///
+    /// The first host creates a key, and the others skip the job until that expires. Without a
+    /// command, it suits `ExecCondition=` in a systemd unit.
+    #[command(after_help = "\
+Exit status:
+  0    without a command: this host runs the job. With one: it has succeeded, or was skipped
+  1    without a command: another host runs the job
+  255  any failure of hivemind, such as a rejected credential or a lost quorum
+Any other status is that of the command.
+
+Example:
+  hivemind once jobs/report --ttl 12h -- /usr/local/bin/backup --all")]
+    Once(OnceArgs),
     /// Run a command on other hosts, or deploy with a rollout
     ///
     /// Prints the output of each host as it arrives, and then a summary. The run continues if the
@@ -485,7 +503,7 @@ Example:
     )]
     Restore(RestoreArgs),
     /// Replace the recovery key, and print the new one. Do this if it was lost or stolen
-    #[command(after_help = "Example:\n  hivemind recovery-key > recovery-key")]
+    #[command(after_help = "Example:\n  hivemind recovery-key --yes > recovery-key.new")]
     RecoveryKey {
         /// Do not ask for confirmation
         #[arg(long)]

@@ -67,7 +67,10 @@ const INTERRUPTED: u8 = 130;
 
 /// The main function of `hivemind`.
 pub fn main() -> ExitCode {
-    let cli = legacy::parse_command_line();
+    let cli = match legacy::parse_command_line() {
+        Ok(cli) => cli,
+        Err(status) => return ExitCode::from(status),
+    };
     let printer = Printer::new(cli.json);
     let result = match tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
@@ -129,8 +132,21 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Problems { check, all } => {
             problems::problems(&client()?, *check, *all, printer).await
         }
-        CliSubcommand::Drain { name, wait, reason } => {
-            members::drain(&client()?, name.as_ref(), reason.as_ref(), *wait, printer).await
+        CliSubcommand::Drain {
+            name,
+            wait,
+            reason,
+            allow_outage,
+        } => {
+            members::drain(
+                &client()?,
+                name.as_ref(),
+                reason.as_ref(),
+                *wait,
+                *allow_outage,
+                printer,
+            )
+            .await
         }
         CliSubcommand::Resume { name } => members::resume(&client()?, name.as_ref(), printer).await,
         CliSubcommand::Timeline(args) => {
@@ -161,6 +177,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(client()?, args, printer).await,
+        CliSubcommand::Once(args) => data::once::once(&cli.server, args, printer).await,
         CliSubcommand::RunLocked {
             deadlines: None,
             parent,
@@ -229,13 +246,13 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Leader { subcommand } => leaders::run(&client()?, subcommand, printer).await,
         CliSubcommand::History { name } => history::history(&client()?, name, printer).await,
         CliSubcommand::Leave { name, yes } => {
-            members::leave(&client()?, name.as_ref(), *yes, printer).await
+            cluster::removal::leave(&client()?, name.as_ref(), *yes, printer).await
         }
         CliSubcommand::Evict {
             name,
             keep_token,
             yes,
-        } => members::evict(&client()?, name, *keep_token, *yes, printer).await,
+        } => cluster::removal::evict(&client()?, name, *keep_token, *yes, printer).await,
         CliSubcommand::Features { subcommand } => {
             features::run(&client()?, subcommand, printer).await
         }

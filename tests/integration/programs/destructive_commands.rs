@@ -22,14 +22,14 @@ pub(crate) const READS: &str = "acme, app list, app show, backup verify, ca, ca 
     status, stream list, stream show, timeline, token list, token show, ui, voters, voters list, watch";
 
 /// They only add something, or another command undoes them.
-const ADDS_OR_CAN_BE_UNDONE: &str = "acme disable, acme enable, acme retry, app edit, app set, consul back, consul switch, consumer create, credential create, credential set, drain, features hold, \
-    features release, grants off, grants on, hook create, hook resume, hook test, import consul, install-nginx, kv import, kv protect, kv rollback, kv set, leader prefer, lock, reload, \
+const ADDS_OR_CAN_BE_UNDONE: &str = "acme enable, acme retry, app edit, app set, consul back, consul switch, consumer create, credential create, credential set, drain, features hold, \
+    features release, grants on, hook create, hook resume, hook test, import consul, install-nginx, kv import, kv protect, kv rollback, kv set, leader prefer, lock, reload, \
     resume, service create, service drain, service report, service resume, session create, session renew, srv edit, srv set, stream append, \
     consumer retry, queue retry, site set, stream protect, timing, token create";
 
 /// Their effect is the program or the list of steps that the user passes.
 const RUNS_WORK_OF_THE_USER: &str =
-    "kv transaction, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
+    "kv transaction, once, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
 
 /// What the other commands must leave as it is, and the commands that create it.
 const PRECIOUS: [&str; 7] = [
@@ -58,7 +58,10 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("recover", "--follow STATEMENT --yes", 1),
     ("recover", "--without-key --yes --force", 2),
     ("recover", "--acknowledge", 0),
-    ("recovery-key", "", 0),
+    ("recovery-key", "", 2),
+    ("recovery-key", "--yes", 0),
+    ("grants off", "", 2),
+    ("grants off", "--ensure", 1),
     ("backup", "node.toml", 1),
     ("signing-key", "--signing-key-file node.toml", 2),
     ("features enable", "records-3", 0),
@@ -67,6 +70,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("region recover", "eu --yes", 1),
     ("region salvage", "global --give-up --yes", 1),
     ("region salvage", "global --from cluster.backup", 1),
+    ("region verify", "eu --trust db1", 2),
     ("region verify", "eu --trust db1 --yes", 1),
     ("region confirm-date", "global", 2),
     ("region confirm-date", "--yes", 0),
@@ -74,18 +78,24 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("region delete", "global --yes", 1),
     ("region delete", "eu", 2),
     ("stream create", "precious", 1),
-    ("stream set", "precious --max-records 1 --keep 1s", 0),
+    ("stream set", "precious --versions 0", 2),
+    ("stream set", "precious --max-records 1 --keep 1s --yes", 0),
     ("stream delete", "precious", 2),
     ("stream delete", "kv --yes", 1),
     ("kv create", "precious other", 1),
-    ("kv delete", "--prefix spare", 0),
+    ("kv delete", "--all", 2),
+    ("kv delete", "--prefix pre", 2),
+    ("kv delete", "--prefix spare --yes", 0),
     ("kv purge", "spare", 0),
     ("app create", "precious {}", 1),
     ("hook delete", "app/spare HOOK", 0),
     ("app delete", "spare", 0),
     ("srv create", "precious a http=http://127.0.0.1:2/", 1),
     ("srv delete", "precious spare", 0),
-    ("consumer delete", "precious spare", 0),
+    ("consumer set", "precious precious --from new", 1),
+    ("consumer drop", "precious precious", 2),
+    ("consumer delete", "precious precious", 2),
+    ("consumer delete", "precious spare --yes", 0),
     ("queue drop", "", 2),
     ("queue drop", "--yes", 0),
     ("session delete", "SESSION", 0),
@@ -99,14 +109,19 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("leader transfer", "FOLLOWER", 0),
     ("voters remove", "eu3", 0),
     ("voters add", "eu3", 0),
+    ("acme disable", "", 0),
     ("acme rotate", "", 1),
     ("ca retire", "--now", 1),
     ("ca rotate", "", 0),
     ("ca retire", "", 1),
+    ("evict", "eu3", 2),
+    ("member delete", "eu3", 2),
+    ("leave", "eu3", 2),
     ("leave", "eu3 --yes", 0),
 ];
 
-const SPARE: [&str; 6] = [
+const SPARE: [&str; 7] = [
+    "kv set --table precious a 4",
     "kv set spare 1",
     "app set spare {}",
     "hook create app/spare spare http://127.0.0.1:1/",

@@ -29,28 +29,28 @@ const SETUP: &str = r#"kv set a 1, kv set a 2, stream create orders, consumer cr
     service create web --port 80, token create, signing-key --signing-key-file key"#;
 
 /// Commands that retry their change at once. Words in capitals stand for ids.
-const REPEATED: &str = "kv set a 3, kv create b 1, kv delete a, kv delete --prefix a, kv rollback a, kv import keys.json,
+const REPEATED: &str = "kv set a 3, kv create b 1, kv delete a, kv delete --prefix a --yes, kv rollback a, kv import keys.json,
     app set dm {}, app create new {}, app edit dm, app delete dm, srv set dm one http=http://127.0.0.1:2/, srv edit dm one,
     srv create dm two http=http://127.0.0.1:2/, srv delete dm one, hook create app/dm two http://127.0.0.1:2/, hook delete app/dm HOOK,
-    hook resume app/dm HOOK, stream append orders a, stream protect orders, stream set kv --versions 3,
-    run --on eu1 --signing-key-file key -- true";
+    hook resume app/dm HOOK, stream append orders a, stream protect orders, stream set kv --versions 3 --yes,
+    run --on eu1 --no-stdin --signing-key-file key -- true";
 
 /// Commands that retry their change for many seconds. The lock also makes a new request
 /// afterwards.
 const PATIENT: &str = "stream append orders a --queue, lock backup --ttl 1h --wait 1h -- true";
 
 /// Commands that send their change only once.
-const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create new, stream set orders --keep 1h, stream delete orders --yes,
-    stream watch orders --consumer new, consumer create orders new, consumer delete orders billing, queue retry, queue drop --yes,
+const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create new, stream set orders --keep 1h --yes, stream delete orders --yes,
+    stream watch orders --consumer new, consumer create orders new, consumer set orders billing --from start, consumer delete orders billing, queue retry, queue drop --yes,
     session create a --ttl 1m, session renew SESSION, session delete SESSION, region create eu, region delete eu --yes,
-    region delete-copy 1-1-1 --yes, region recover eu --yes, service create new --port 1, service delete web, service drain web,
+    region delete-copy 1-1-1 --yes, region recover eu --yes, service create new --port 1, service delete web, service drain web --allow-outage,
     service resume web, service report web --status passing, credential create new --right read, credential set shop --right admin,
-    credential rotate shop, credential delete shop, token create, token delete TOKEN, grants on, grants off, ca rotate, ca retire,
-    features enable sessions, features hold sessions, features release sessions, drain, resume, leave web1 --yes, evict web1 --yes,
+    credential rotate shop, credential delete shop, token create, token delete TOKEN, grants on, grants off --yes, ca rotate --yes, ca retire --yes,
+    features enable sessions, features hold sessions, features release sessions, drain --allow-outage, resume, leave web1 --yes, evict web1 --yes,
     member delete web1 --yes, member set eu1 --roles host, voters add web1, voters remove web1, leader transfer web1,
     leader prefer --region global oslo, timing --down-after 3s, reload, recover --acknowledge, recovery-key --yes, runs cancel 1.1,
     site set aurora --away 30d, region verify global, region confirm-date --yes, kv protect a, hook test problems HOOK,
-    acme enable a.test --directory https://127.0.0.1:1/, acme disable, acme retry, acme rotate";
+    acme enable a.test --directory https://127.0.0.1:1/, acme disable --yes, acme retry, acme rotate";
 
 /// Commands that change only this machine, or do not use the HTTP API.
 const LOCAL: &str =
@@ -58,8 +58,10 @@ const LOCAL: &str =
 
 /// Commands that make a change only with failed work, lost records or a Consul. They send it like
 /// one of the commands above.
-const NEED_MORE: &str =
-    "consumer retry, runs retry, region salvage, import consul, consul switch, consul back";
+const NEED_MORE: &str = "consumer retry, consumer drop, runs retry, region salvage, import consul, consul switch, consul back";
+
+/// Commands that have one exit status for all failures.
+const ONE_STATUS: &str = "once";
 
 fn items(list: &str) -> impl Iterator<Item = &str> {
     list.split(',').map(str::trim)
@@ -125,9 +127,11 @@ fn each_command_that_writes_is_in_a_list() {
             .filter(|name| format!("{line} ").starts_with(&format!("{name} ")))
             .max_by_key(|name| name.len())
     };
-    let lines = [READS, REPEATED, PATIENT, SENT_ONCE, LOCAL, NEED_MORE]
-        .into_iter()
-        .flat_map(items);
+    let lines = [
+        READS, REPEATED, PATIENT, SENT_ONCE, LOCAL, NEED_MORE, ONE_STATUS,
+    ]
+    .into_iter()
+    .flat_map(items);
     let listed: BTreeSet<&String> = lines.map(|line| name_of(line).expect(line)).collect();
     let missing: Vec<&String> = all.iter().filter(|name| !listed.contains(name)).collect();
     assert!(

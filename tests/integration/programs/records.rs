@@ -225,8 +225,10 @@ fn readers_share_a_consumer_and_acknowledge_what_they_printed() {
     };
     lag(949);
     let seek = |from: &str| {
-        host.hivemind(&["consumer", "create", "orders", "billing", "--from", from])
-            .success()
+        host.hivemind(&[
+            "consumer", "set", "orders", "billing", "--from", from, "--yes",
+        ])
+        .success()
     };
     seek("new");
     lag(0);
@@ -256,14 +258,15 @@ fn readers_share_a_consumer_and_acknowledge_what_they_printed() {
         "an existing consumer keeps its filter"
     );
 
-    host.hivemind(&["stream", "set", "orders", "--max-records", "10"])
-        .success();
+    let lower_limit = ["stream", "set", "orders", "--max-records", "10", "--yes"];
+    assert_eq!(host.hivemind(&lower_limit[..5]).status, 2);
+    host.hivemind(&lower_limit).success();
     assert!(
         host.hivemind(&["stream", "list"])
             .success()
             .contains("orders  log    10 ")
     );
-    host.hivemind(&["consumer", "delete", "orders", "billing"])
+    host.hivemind(&["consumer", "delete", "orders", "billing", "--yes"])
         .success();
     assert_eq!(
         host.hivemind(&["stream", "delete", "orders"]).status,
@@ -441,19 +444,19 @@ fn many_keys_are_imported_listed_exported_and_deleted() {
     .success();
     assert_eq!(host.hivemind(&["kv", "delete", "--prefix", ""]).status, 2);
     assert_eq!(
-        host.hivemind(&["kv", "delete", "--prefix", "many/"])
+        host.hivemind(&["kv", "delete", "--prefix", "many/", "--yes"])
             .success(),
         "deleted 2100 keys\n"
     );
     assert_eq!(host.hivemind(&["kv", "get", "dir/é"]).success(), "x");
     assert_eq!(
-        host.hivemind(&["kv", "delete", "--all"]).success(),
+        host.hivemind(&["kv", "delete", "--all", "--yes"]).success(),
         "deleted 2 keys\n"
     );
 }
 
 #[test]
-fn more_programs_can_wait_than_a_listener_has_connections() {
+fn hundreds_of_programs_wait_while_others_are_served() {
     let host = Host::new();
     let address = format!("127.0.0.1:{}", free_port());
     host.init_with_http(&address).success();

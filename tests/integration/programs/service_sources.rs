@@ -310,8 +310,7 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
         .for_each(|(name, source)| site.add(*source, name, None));
     // No check passes yet. Consul's clients choose by the checks themselves.
     let when_all_fail = |name: &str, source| {
-        source == Source::Registry
-            || (name != "of_all" && !matches!(source, Source::CommandWithId | Source::Consul))
+        source == Source::Registry || (name != "of_all" && source != Source::Consul)
     };
     expect(&READERS[..3], &when_all_fail);
     for (name, sources) in &services {
@@ -326,7 +325,7 @@ fn each_reader_and_each_verb_works_for_each_source_and_for_a_mixture() {
         );
     }
     expect(&READERS, &|_, _| true);
-    for_each_name("service drain NAME --reason deployment");
+    for_each_name("service drain NAME --reason deployment --allow-outage");
     expect(&READERS, &|_, _| false);
     for (name, sources) in &services {
         wait_for("the timeline", name, sources, || {
@@ -479,7 +478,7 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
     let deployer = credential(&site.host, "deployer", &["--grant", "register my_web"]);
     site.add(Source::Command, "my_web", None);
     site.run(&format!("service create my_web --port 1 --id a {deployer}"));
-    for verb in ["drain", "delete"] {
+    for verb in ["drain --allow-outage", "delete"] {
         let refused = run(
             &site.host,
             &format!(
@@ -521,7 +520,7 @@ fn a_grant_reaches_only_instances_with_an_id_and_never_runs_a_program() {
         "service create my_web --port 2 --id b {http} --check-body 127 --check-successes 2"
     ));
     site.run(&format!(
-        "service create other_web --port 3 --id c {http} --check-body absent --check-failures 1 --when-all-fail all"
+        "service create other_web --port 3 --id c {http} --check-body absent --check-failures 1"
     ));
     resolve_until(
         site.dns,
@@ -552,7 +551,7 @@ fn without_reserves_a_host_has_1024_instances_from_all_sources_together() {
     let _daemon = site.host.start_daemon();
     for feature in ["sessions", "services-2"] {
         site.run(&format!("features release {feature}"));
-        site.run(&format!("features enable {feature}"));
+        site.run(&format!("features enable {feature} --yes"));
     }
     until(
         || "the feature".to_owned(),
@@ -565,7 +564,9 @@ fn without_reserves_a_host_has_1024_instances_from_all_sources_together() {
     ] {
         let refused = run(&site.host, line);
         assert!(
-            refused.status == 1 && refused.stderr.contains("the maximum is 1024"),
+            refused.status == 1
+                && refused.stderr.contains("1024")
+                && !refused.stderr.contains("host files"),
             "{refused:?}"
         );
     }

@@ -64,8 +64,15 @@ fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
             .starts_with("registered web:8080;")
     );
     answers(&["10.0.0.1"]);
-    host.hivemind(&["service", "drain", "web", "--reason", "deployment"])
-        .success();
+    host.hivemind(&[
+        "service",
+        "drain",
+        "web",
+        "--reason",
+        "deployment",
+        "--allow-outage",
+    ])
+    .success();
     answers(&[]);
     assert!(
         host.hivemind(&["services"])
@@ -94,24 +101,36 @@ fn a_registered_service_is_answered_until_it_is_drained_or_removed() {
 }
 
 #[test]
-fn a_drain_names_what_it_empties_and_a_resume_what_stays_drained() {
+fn a_drain_refuses_an_outage_and_a_resume_names_what_stays_drained() {
     let host = host_with_dns(free_port());
     let _daemon = host.start_daemon();
     tool(&host, "service create pg --port 1 --tag primary --id a").success();
     tool(&host, "service create pg --port 2 --tag replica").success();
     host.poll(&["services"], |list: &Services| list.services.len() == 2);
     for (line, expected, unexpected) in [
-        ("resume", "not drained", "resumed"),
-        ("service resume pg", "pg:1", "resumed"),
         ("service drain --id a", "`primary`", "replica"),
         ("service drain pg:1", "`primary`", "replica"),
+        ("service drain pg", "`pg`", "the tag"),
+        ("drain", "`pg`", "the tag"),
+    ] {
+        let output = tool(&host, line);
+        let has = |text| output.stderr.contains(text);
+        assert!(
+            output.status == 1 && has("--allow-outage") && has(expected) && !has(unexpected),
+            "{line}: {output:?}"
+        );
+    }
+    for (line, expected, unexpected) in [
+        ("resume", "not drained", "resumed"),
+        ("service resume pg", "pg:1", "resumed"),
+        ("service drain --id a --allow-outage", "drained", "warning"),
         ("service resume pg:2", "resume --id 'a'", "resumed"),
         ("resume", "service resume pg", "resumed"),
-        ("drain", "`pg`", "tag"),
+        ("drain --allow-outage", "drained", "warning"),
         ("resume", "pg:1 stays", "pg:2"),
         ("service resume pg", "resumed pg:1", "pg:2"),
-        ("service drain pg", "`pg`", "tag"),
-        ("drain", "`pg`", "tag"),
+        ("service drain pg --allow-outage", "drained", "warning"),
+        ("drain --allow-outage", "drained", "warning"),
         ("service resume pg", "`hivemind resume eu1`", "again"),
         ("resume", "resumed", "stays"),
     ] {
@@ -242,7 +261,8 @@ fn resume_with_wait_ends_a_drain_only_after_a_new_passing_check() {
     host.hivemind(&[&["service", "create", "web"], &options[..]].concat())
         .success();
     wait_for_status(&host, "web", ServiceStatus::Passing);
-    host.hivemind(&["service", "drain", "web"]).success();
+    host.hivemind(&["service", "drain", "web", "--allow-outage"])
+        .success();
     fs::remove_file(&health).unwrap();
     let has_output = || {
         let failed = host.hivemind(&["service", "resume", "web", "--wait", "--timeout", "1s"]);
@@ -275,7 +295,14 @@ fn a_drain_with_wait_fails_if_it_may_have_missed_an_instance_of_the_registry() {
         .success();
     voter_daemon.kill();
     let by_id: Value = host
-        .hivemind(&["service", "drain", "--id", "web:80", "--json"])
+        .hivemind(&[
+            "service",
+            "drain",
+            "--id",
+            "web:80",
+            "--json",
+            "--allow-outage",
+        ])
         .json();
     assert_eq!(by_id["incomplete"], Value::Null);
 
@@ -289,4 +316,20 @@ fn a_drain_with_wait_fails_if_it_may_have_missed_an_instance_of_the_registry() {
         by_name.status == 4 && by_name.stderr.contains("--id"),
         "{by_name:?}"
     );
+}
+
+#[test]
+fn a_check_with_a_warning_is_a_problem_until_it_passes() {
+    let host = host_with_dns(free_port());
+    let _daemon = host.start_daemon();
+    tool(&host, "service create script --port 1 -- /bin/false").success();
+    tool(&host, "service create ttl --port 2 --id ttl --check-ttl 1h").success();
+    for (status, expected) in [("warning", 2), ("passing", 1)] {
+        tool(&host, &format!("service report ttl --status {status}")).success();
+        host.poll(&["problems"], |list: &Value| {
+            let causes = list["causes"].as_array().unwrap().iter();
+            let ids = causes.filter_map(|cause| cause["id"].as_str());
+            ids.filter(|id| id.ends_with("/check-warning")).count() == expected
+        });
+    }
 }

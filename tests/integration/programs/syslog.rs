@@ -145,7 +145,7 @@ fn messages_above_the_maximum_rate_are_written_later() {
     let host = Host::new();
     host.init().success();
     let send = enable_syslog(&host, "");
-    host.edit_settings("# max_rate = 0", "max_rate = 20");
+    host.edit_settings("[syslog]\n", "[syslog]\nmax_rate = 20\n");
     let _daemon = host.start_daemon();
     (1..=50).for_each(|number| send(&number.to_string()));
     send("end");
@@ -252,7 +252,7 @@ fn a_message_that_the_limits_of_the_stream_remove_before_the_server_has_it_is_a_
     send("first");
     let mut next = accept(&server);
     assert!(next().ends_with("first"));
-    host.hivemind(&["stream", "set", "events", "--max-size", "2KiB"])
+    host.hivemind(&["stream", "set", "events", "--max-size", "2KiB", "--yes"])
         .success();
     send(&"y".repeat(5_000));
     send("last");
