@@ -134,8 +134,9 @@ class Node:
     def request(self, method: str, path: str, body: object = b"") -> str:
         """Sends an anonymous request to the HTTP port, or for logs and runs to the socket. Any status but success is an error."""
         is_private = path.startswith(("/api/v1/streams/events/", "/api/v1/streams/runs/", "/api/v1/runs"))
+        address = self.socket if is_private else self.ports.http
         with self.entered():
-            answer = send(self.socket if is_private else self.ports.http, method, path, body, {"Content-Type": "application/json"}, timeout=30)
+            answer = send(address, method, path, body, {"Content-Type": "application/json"}, timeout=30)
         if answer.status >= 300:
             raise OSError(f"{self.name}: {method} {path}: {answer.status} {answer.text[:300]}")
         return answer.text

@@ -137,6 +137,14 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   await row(page, "edge1").waitFor();
   assert.deepEqual(await column(page, "Host"), ["edge1"]);
 
+  const ofHost = await cluster.open(await host.ui());
+  await see(ofHost.locator(".user"), "edge1");
+  for (const view of ["logs", "runs", "runs?name=1.1"]) {
+    await visit(ofHost, view);
+    await see(ofHost, "the Unix socket of a voter");
+  }
+  await ofHost.context().close();
+
   host.kill();
   await row(page, "edge1").locator("time").waitFor();
   await button(page, "Drain host").waitFor({ state: "detached" });
