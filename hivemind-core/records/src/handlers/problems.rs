@@ -134,7 +134,7 @@ fn consumer_problems(streams: &StreamMap, region: &str) -> Vec<Symptom> {
                 "stuck-records",
                 format!(
                     "fails again and again at record {revision}, and keeps trying; check its workers. To list \
-                     such records as failed, run `hivemind consumer set {names} --max-attempts 10`"
+                     such records as failed, run `hivemind consumer set {stream} {consumer} --region {region} --max-attempts 10`"
                 ),
             ),
             Trouble::Missed => (

@@ -255,7 +255,7 @@ pub struct ConsumerBody {
         skip_serializing_if = "Option::is_none"
     )]
     pub ack_timeout_s: Option<u32>,
-    /// After this many attempts, a record moves to the list of failed ones. Default: 0, which is no limit.
+    /// After this many attempts, a record moves to the list of failed ones. Default: 0, for no limit.
     #[schemars(range(max = 1_000_000))]
     #[serde(
         default,

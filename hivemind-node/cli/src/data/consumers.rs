@@ -112,7 +112,7 @@ pub struct ConsumerArgs {
     /// Deliver a record again if its reader has not acknowledged it after this time. Default: 30s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub ack_timeout: Option<Duration>,
-    /// List a record as failed after this number of attempts. Default: 0, which is no limit
+    /// List a record as failed after this number of attempts. Default: 0, for no limit
     #[arg(long, value_name = "N")]
     pub max_attempts: Option<u32>,
     /// Maximum number of unacknowledged records. Default: 1000
