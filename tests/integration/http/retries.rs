@@ -112,7 +112,7 @@ async fn prepare(at: SocketAddr, path: &str) -> String {
             (
                 "PUT",
                 "/api/v1/streams/orders/consumers/billing",
-                r#"{"max_attempts":9,"from":"new"}"#,
+                r#"{"max_attempts":9,"from":"new","force":true}"#,
             ),
             ("POST", "/api/v1/streams/orders/records/old", "old"),
         ],
