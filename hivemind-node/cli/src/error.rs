@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_api::{ALLOW_PARTIAL, PARTIAL_RESULT};
 use hivemind_client::ClientError;
 use hivemind_client::internal::{AttemptError, Verdict};
 use hivemind_core::printable::Printable;
@@ -81,6 +82,12 @@ impl CliError {
     }
 }
 
+/// Names the flag in place of the parameter, if a message refuses a partial result.
+pub(crate) fn with_partial_flag(message: &str) -> String {
+    let for_cli = PARTIAL_RESULT.replace(&format!("`{ALLOW_PARTIAL}`"), "--allow-partial");
+    message.replacen(PARTIAL_RESULT, &for_cli, 1)
+}
+
 impl AttemptError for CliError {
     fn verdict(&self) -> Verdict {
         match self {
@@ -100,7 +107,7 @@ impl From<ApiErrorBody> for CliError {
             )),
             Some(
                 ApiErrorKind::Forbidden | ApiErrorKind::ForeignOrigin | ApiErrorKind::Misdirected,
-            ) => CliError::Denied(crate::data::kv::partial::with_flag(&message)),
+            ) => CliError::Denied(with_partial_flag(&message)),
             // The user has typed no path, so the words of the node are not enough.
             Some(ApiErrorKind::NoRoute) => CliError::Refused(format!(
                 "the node does not know this request. If it is older than the CLI, upgrade it, \

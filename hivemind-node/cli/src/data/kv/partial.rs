@@ -1,7 +1,7 @@
 //! The flag with which a user accepts a partial result.
 
 use clap::Args;
-use hivemind_api::{ALLOW_PARTIAL, PARTIAL_RESULT};
+use hivemind_api::ALLOW_PARTIAL;
 use hivemind_client::routes::Route;
 
 use crate::connection::client::with_parameter;
@@ -28,10 +28,4 @@ impl PartialArgs {
             path
         }
     }
-}
-
-/// Names the flag in place of the parameter, if a message refuses a partial result.
-pub(crate) fn with_flag(message: &str) -> String {
-    let for_cli = PARTIAL_RESULT.replace(&format!("`{ALLOW_PARTIAL}`"), "--allow-partial");
-    message.replacen(PARTIAL_RESULT, &for_cli, 1)
 }

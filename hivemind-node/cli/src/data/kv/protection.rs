@@ -9,9 +9,9 @@ use hivemind_records::internal::{ALL_KEYS, EXCEPTION, mark_of, marked_path};
 
 use super::Table;
 use crate::connection::features::require_feature;
-use crate::data::kv::partial::{self, PartialArgs};
+use crate::data::kv::partial::PartialArgs;
 use crate::ensure::{EnsureArgs, Plan};
-use crate::error::CliError;
+use crate::error::{CliError, with_partial_flag};
 use crate::terminal::printer::Printer;
 
 /// The maximum number of paths that a note names.
@@ -50,7 +50,7 @@ pub(super) fn check_left_out(
     if let Some(left_out) = left_out
         && !partial.is_allowed
     {
-        let refusal = partial::with_flag(&left_out.refusal());
+        let refusal = with_partial_flag(&left_out.refusal());
         return Err(CliError::Denied(Printable(&refusal).to_string()));
     }
     note_left_out(left_out, printer);
