@@ -20,6 +20,7 @@ use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
 
 use crate::expiry;
 use crate::listener::accept_loop::{Listener, accept_connections};
@@ -32,7 +33,6 @@ use crate::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 use crate::state::credential_uses::CredentialUses;
 use crate::state::last_backup::LastBackup;
 use crate::state::{AppState, ShutdownSignal};
-use crate::tls::TlsHandshaker;
 use crate::tls::browser_certificate::CertificateFiles;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
@@ -69,7 +69,6 @@ pub struct HttpListener {
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
     has_plain_loopback: bool,
-    limits_loopback: bool,
     /// `None` if another listener gets the connections to loopback.
     loopback: Option<TcpListener>,
     metrics_addresses: Vec<Box<dyn LateAddress>>,
@@ -78,6 +77,7 @@ pub struct HttpListener {
     has_former_names: bool,
     daemon: Option<mpsc::Sender<SettingsRequest>>,
     lite: Option<Weak<dyn LiteNodes>>,
+    is_demo: bool,
     data_dir: Option<PathBuf>,
     journal: Arc<Journal>,
     credential_uses: Arc<CredentialUses>,
@@ -128,7 +128,6 @@ impl HttpListener {
             socket: None,
             plaintext,
             has_plain_loopback: false,
-            limits_loopback: false,
             loopback: None,
             metrics_addresses: Vec::new(),
             last_backup: Arc::default(),
@@ -136,6 +135,7 @@ impl HttpListener {
             has_former_names: false,
             daemon: None,
             lite: None,
+            is_demo: false,
             data_dir: None,
             journal: Arc::default(),
             credential_uses: Arc::default(),
@@ -203,19 +203,15 @@ impl HttpListener {
         }
     }
 
-    /// Whether the rate limit applies to loopback even if it has its default value.
+    /// Adds the routes by which the console of `hivemind-lite` controls its nodes. In its demo,
+    /// the console also shows logs and runs without a credential.
     #[must_use]
-    pub fn with_limit_on_loopback(self, limits_loopback: bool) -> Self {
+    pub fn with_lite(self, lite: Option<Weak<dyn LiteNodes>>, is_demo: bool) -> Self {
         HttpListener {
-            limits_loopback,
+            lite,
+            is_demo,
             ..self
         }
-    }
-
-    /// Adds the routes by which the console of `hivemind-lite` controls its nodes.
-    #[must_use]
-    pub fn with_lite(self, lite: Option<Weak<dyn LiteNodes>>) -> Self {
-        HttpListener { lite, ..self }
     }
 
     /// Keeps the timeline, the last uses of credentials, the time of the last backup and the switch
@@ -261,10 +257,10 @@ impl HttpListener {
         );
         app.has_former_names = self.has_former_names;
         app.has_plain_loopback = self.has_plain_loopback;
-        app.limits_loopback |= self.limits_loopback;
         app.last_backup = self.last_backup;
         app.daemon = self.daemon;
         app.lite = self.lite;
+        app.is_demo = self.is_demo;
         app.credential_uses = self.credential_uses;
         app.certificate_files = self.certificate_files;
         let (port_status_requests, status_requests) =
@@ -278,6 +274,8 @@ impl HttpListener {
         tasks.spawn(record_history(Arc::clone(&app)));
         // It has a supervisor.
         tasks.spawn(report_services(Arc::clone(&app)));
+        // It has a supervisor.
+        tasks.spawn(report_shortages(Arc::clone(&app)));
         let router = Api::Own(Arc::new(Router::of_api(&app)));
         if let Some(api) = app.handle.role_handle::<Box<dyn RoleApi>>() {
             if let Some(datacenter) = api.datacenter() {
@@ -307,11 +305,7 @@ impl HttpListener {
             // It has a supervisor when it has the address.
             tasks.spawn(serve_metrics(Arc::clone(&app), address));
         }
-        let limits = app.settings.limits;
-        let tls =
-            app.settings.tls.clone().map(|config| {
-                TlsHandshaker::new(config, limits.handshakes, limits.request_timeout)
-            });
+        let tls = app.settings.tls.clone().map(TlsAcceptor::from);
         let others = self
             .plaintext
             .into_iter()
@@ -358,6 +352,20 @@ async fn report_services(app: Arc<AppState>) {
         () = async { while of_templates.must_restart(report_templates(), app.handle.stopping()).await {} } => {}
         () = async { while of_lost.must_restart(report_lost(), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
+    }
+}
+
+/// Reports full listeners until the server stops.
+async fn report_shortages(app: Arc<AppState>) {
+    let mut shutdown = app.shutdown.clone();
+    let mut supervisor = app.handle.supervisor("reports full listeners");
+    let report = |problem| {
+        app.handle
+            .set_problems_of("listeners", ProblemKind::Role, problem)
+    };
+    tokio::select! {
+        () = async { while supervisor.must_restart(app.admission.monitor(report), app.handle.stopping()).await {} } => {}
+        () = shutdown.stopped() => report(None),
     }
 }
 

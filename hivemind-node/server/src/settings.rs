@@ -39,8 +39,8 @@ pub struct HttpSettings {
     /// The roles whose section kinds are fixed, so that a request for a join token need not list
     /// them. Default: none.
     pub roles: Vec<RoleSpec>,
-    /// A webhook is parked if its receiver has not accepted a change for this long. Default: 1 day.
-    pub park_web_hooks_after: Duration,
+    /// A webhook is parked if its receiver has not accepted a change for this long. Default: never.
+    pub park_web_hooks_after: Option<Duration>,
     /// Other TCP ports of the node, such as its DNS port. Webhooks cannot call them, nor the HTTP
     /// server. Default: none.
     pub other_ports: Vec<u16>,
@@ -60,7 +60,7 @@ impl Default for HttpSettings {
             allowed_hosts: Vec::new(),
             limits: HttpLimits::default(),
             roles: Vec::new(),
-            park_web_hooks_after: Duration::from_hours(24),
+            park_web_hooks_after: None,
             other_ports: Vec::new(),
             metrics: MetricsReader::default(),
         }
@@ -125,25 +125,21 @@ pub struct HttpLimits {
     pub header_bytes: usize,
     /// The number of headers in a request. Default: 64.
     pub header_count: usize,
-    /// The time until the first request of a connection, and then to respond to each. Event streams
-    /// have no limit. An upload or a call to a region takes longer while it makes progress.
-    /// Default: 10 s.
+    /// The time to respond to a request. Event streams have no limit. An upload or a call to a
+    /// region takes longer while it makes progress. A new connection has six times as long for its
+    /// TLS handshake, and again for its first request. Default: 10 s.
     pub request_timeout: Duration,
-    /// Open connections; further ones wait. With TLS, one client network may have an eighth, and
-    /// further ones are closed. Default: 256.
+    /// Open connections of all listeners. They leave 2,048 of the files that the process may open,
+    /// or half of them if that is less. At the limit, the server closes silent and idle
+    /// connections, and reports a problem. Default: 40,000.
     pub connections: usize,
-    /// Concurrent TLS handshakes; further ones wait. The wait counts towards `request_timeout`.
-    /// Default: 64.
-    pub handshakes: usize,
-    /// Open event streams and requests that wait; further ones are refused. They do not count as
-    /// `connections`. Clients of the Unix socket, of loopback and of other computers have separate
-    /// limits, and a remote network may have an eighth. All together leave 2,048 of the files that
-    /// the process may open. Default: 10,000.
+    /// Open event streams and long polls, but at most three quarters of the connections. Further
+    /// ones are refused. The last eighth is for clients that have few. Default: 30,000.
     pub streams: usize,
-    /// Average requests per second from one client network. Default: 200. Loopback has no limit
-    /// while this and the next have their defaults.
+    /// Average requests per second from one client network. Default: 0, which limits only remote
+    /// requests that lack a valid credential, to 200.
     pub requests_per_second: u32,
-    /// Requests that one client network may send at once after a pause. Default: 400.
+    /// With such a limit, the requests that a network may send at once after a pause. Default: 400.
     pub request_burst: u32,
     /// Events kept for clients that read pages or resume a stream. Default: 4096.
     pub event_history: usize,
@@ -156,10 +152,15 @@ pub struct HttpLimits {
 }
 
 impl HttpLimits {
-    pub(super) fn has_own_rate(&self) -> bool {
-        let default = HttpLimits::default();
-        self.requests_per_second != default.requests_per_second
-            || self.request_burst != default.request_burst
+    /// It is long, because thousands of clients can connect at once. A full server closes silent
+    /// connections earlier.
+    pub(super) fn first_request_timeout(&self) -> Duration {
+        self.request_timeout.saturating_mul(6)
+    }
+
+    /// Whether trusted clients have a rate limit too.
+    pub(super) fn has_rate_limit(&self) -> bool {
+        self.requests_per_second > 0
     }
 }
 
@@ -170,10 +171,9 @@ impl Default for HttpLimits {
             header_bytes: 56 << 10,
             header_count: 64,
             request_timeout: Duration::from_secs(10),
-            connections: 256,
-            handshakes: 64,
-            streams: 10_000,
-            requests_per_second: 200,
+            connections: 40_000,
+            streams: 30_000,
+            requests_per_second: 0,
             request_burst: 400,
             event_history: 4096,
             heartbeat: Duration::from_secs(10),

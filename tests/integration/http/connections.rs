@@ -45,7 +45,7 @@ async fn exchange(stream: &mut BufReader<TcpStream>, line: &str, body: &[u8]) ->
 #[tokio::test]
 async fn an_idle_connection_announces_its_limit_and_outlives_one_that_never_sends() {
     let limits = HttpLimits {
-        request_timeout: Duration::from_secs(1),
+        request_timeout: Duration::from_millis(500),
         ..limits()
     };
     let cluster = Cluster::bootstrap(HttpSettings {

@@ -254,7 +254,7 @@ async fn stalled_and_too_frequent_handshakes_are_closed() {
     let server = Server::of(
         &authority,
         HttpLimits {
-            request_timeout: Duration::from_secs(2),
+            request_timeout: Duration::from_millis(500),
             ..limits()
         },
     )

@@ -83,10 +83,10 @@ pub struct HttpTable {
     pub plaintext_anonymous: Anonymous,
     /// Additional host names that clients on this machine may use.
     pub allowed_hosts: Vec<String>,
-    /// The maximum number of requests per second from one network.
+    /// The maximum number of requests per second from one network. 0: valid credentials have none.
     pub max_rate: u32,
-    /// A webhook is parked if its receiver has not accepted a change for this long.
-    pub park_web_hooks_after: Duration,
+    /// A webhook is parked if its receiver has not accepted a change for this long. `None`: never.
+    pub park_web_hooks_after: Option<Duration>,
     /// The Unix socket for operators.
     pub socket: PathBuf,
 }
@@ -317,9 +317,12 @@ fn read_http(document: &mut SettingsDocument, data_dir: &Path) -> Option<HttpTab
         plaintext: plaintext?,
         plaintext_anonymous: plaintext_anonymous?,
         allowed_hosts: allowed_hosts?,
-        max_rate: document.get("http.max_rate", |value| value.integer(1..=1_000_000))?,
+        max_rate: document.get("http.max_rate", |value| value.integer(0..=1_000_000))?,
         park_web_hooks_after: document.get("http.park_web_hooks_after", |value| {
-            value.duration(PARK_WEB_HOOKS_AFTER)
+            match value.text("\"1 d\"")? {
+                "never" => Ok(None),
+                _ => value.duration(PARK_WEB_HOOKS_AFTER).map(Some),
+            }
         })?,
         socket: document
             .get("http.socket", SettingValue::path)

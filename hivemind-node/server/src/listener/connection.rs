@@ -155,7 +155,7 @@ async fn open_tls(
             pipeline,
         })
     };
-    timeout(limits.request_timeout, negotiation)
+    timeout(limits.first_request_timeout(), negotiation)
         .await
         .unwrap_or(Err(ConnectionRejection::Timeout))
         .inspect_err(|rejection| app.counters.count_rejection(*rejection))
@@ -208,7 +208,7 @@ async fn serve_http(opened: HttpConnection, mut shutdown: ShutdownSignal) {
         .max_headers(limits.header_count.saturating_mul(PARSER_MARGIN))
         .max_buf_size(limits.header_bytes.saturating_add(PARSER_MARGIN_BYTES));
     let is_silent = async {
-        sleep(limits.request_timeout).await;
+        sleep(limits.first_request_timeout()).await;
         !has_request.load(Ordering::Relaxed)
     };
     let mut connection = http.serve_connection(TokioIo::new(&mut stream), service);

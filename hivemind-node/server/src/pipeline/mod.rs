@@ -118,6 +118,8 @@ impl RequestPipeline {
         request: Request<Incoming>,
     ) -> impl Future<Output = Result<Response, Infallible>> {
         self.slot.connection.set_phase(Phase::Handling);
+        // The request before this one may have been an event stream.
+        self.slot.end_stream();
         let refusal = self.check(client, &request).err().map(Box::new);
         let (mut head, body) = request.into_parts();
         async move { Ok(self.respond(client, refusal, &mut head, body).await) }
@@ -143,6 +145,8 @@ impl RequestPipeline {
             change: ChangeMark::default(),
         };
         let credential = self.identify(head);
+        let over_limit = self.check_rate(client, credential.as_ref(), head).err();
+        let refusal = over_limit.map(Box::new).or(refusal);
         let log = RequestLog::begin(id, client, credential.as_ref(), &exchange.change, head);
         let may_continue = allows_keep_alive(head);
         let reconnection = event_stream::reconnection(&method, &head.headers);
@@ -227,20 +231,52 @@ impl RequestPipeline {
         Some(credential)
     }
 
-    fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
-        // The limit of streams applies to these. After a change, all of them ask again at once. The
-        // clients of a role expect no rate limit.
-        let is_of_role = matches!(self.api, Api::OfRole(_));
-        let is_local = client.is_loopback() && !origin_check::is_forwarded(request.headers());
-        let is_trusted = is_local || (is_of_role && matches!(client, ClientAddr::Plaintext(_)));
-        let is_exempt = if self.app.limits_loopback {
-            is_local && (is_of_role || is_watch(request))
+    /// Whether a request has a valid credential, or comes from where it needs none.
+    fn is_trusted(
+        &self,
+        client: ClientAddr,
+        credential: Option<&PresentedCredential>,
+        headers: &HeaderMap,
+    ) -> bool {
+        if is_local(client, headers) || credential.is_some_and(|found| found.status.is_valid()) {
+            return true;
+        }
+        match (&self.api, client) {
+            (_, ClientAddr::Unix(_)) | (Api::OfRole(_), ClientAddr::Plaintext(_)) => true,
+            (Api::Own(_), _) => {
+                !headers.contains_key(header::AUTHORIZATION)
+                    && self.app.anonymous(client, headers).0 != Anonymous::None
+            }
+            (Api::Metrics(_) | Api::OfRole(_), _) => false,
+        }
+    }
+
+    /// Applies the rate limit, and notes whether the client is trusted.
+    fn check_rate(
+        &self,
+        client: ClientAddr,
+        credential: Option<&PresentedCredential>,
+        head: &Parts,
+    ) -> Result<(), ApiError> {
+        let is_trusted = self.is_trusted(client, credential, &head.headers);
+        if is_trusted {
+            self.slot.connection.trust();
+        }
+        let is_exempt = if self.app.settings.limits.has_rate_limit() {
+            // After a change, all watchers ask again at once. The clients of a role expect no rate
+            // limit.
+            is_local(client, &head.headers)
+                && (matches!(self.api, Api::OfRole(_)) || is_watch(head))
         } else {
             is_trusted
         };
-        if !is_exempt {
-            self.app.check_rate(client)?;
+        if is_exempt {
+            return Ok(());
         }
+        self.app.check_rate(client)
+    }
+
+    fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
         if self.is_plaintext {
             let detail = "this port requires TLS, and the request was sent in plaintext with any credential in it; use https:// and the cluster's CA certificate";
             return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
@@ -261,6 +297,7 @@ impl RequestPipeline {
             return Ok(());
         }
         let settings = &self.app.settings;
+        let is_of_role = matches!(self.api, Api::OfRole(_));
         // With TLS and without anonymous access, a foreign web page cannot read anything.
         let is_anonymous_loopback = client.is_loopback()
             && (is_of_role || settings.tls.is_none() || settings.anonymous != Anonymous::None);
@@ -334,12 +371,17 @@ fn add_common_headers(headers: &mut HeaderMap, id_header: HeaderValue) {
         .or_insert(HeaderValue::from_static("no-store"));
 }
 
+/// Whether a request comes from this machine, and not through a proxy on it.
+fn is_local(client: ClientAddr, headers: &HeaderMap) -> bool {
+    client.is_loopback() && !origin_check::is_forwarded(headers)
+}
+
 /// Whether a request only reads, and asks for an event stream or to wait.
-fn is_watch(request: &Request<Incoming>) -> bool {
-    let waits = request.uri().query().is_some_and(|query| {
+fn is_watch(head: &Parts) -> bool {
+    let waits = head.uri.query().is_some_and(|query| {
         query
             .split('&')
             .any(|parameter| parameter.starts_with("wait="))
     });
-    request.method() == Method::GET && (waits || accepts(request.headers(), EVENT_STREAM_TYPE))
+    head.method == Method::GET && (waits || accepts(&head.headers, EVENT_STREAM_TYPE))
 }

@@ -12,26 +12,26 @@ pub(crate) mod scrape_cache;
 mod stuck_templates;
 
 use std::collections::HashMap;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
 
 use axum::http::HeaderMap;
 use hivemind_api::Anonymous;
 use hivemind_api::internal::{ConsulHost, ConsulSwitch};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_client::ClientError;
 use hivemind_core::regions::StreamName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
-use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_runtime::NodeHandle;
 use hivemind_services::catalog::SharedCatalog;
 use hivemind_services::history::History;
 use hivemind_services::timeline::Journal;
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_supervisor::TaskTracker;
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use tokio::sync::{Semaphore, mpsc, oneshot, watch};
-use tokio::time::Instant;
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch};
+use tokio::time::{Instant, timeout};
 
 use self::counters::HttpCounters;
 use self::credential_uses::CredentialUses;
@@ -44,36 +44,21 @@ use self::stuck_templates::StuckTemplates;
 use crate::api_error::ApiError;
 use crate::auth::origin_check::is_forwarded;
 use crate::client_addr::ClientAddr;
-use crate::limits::open_connections::{OpenConnection, OpenConnections};
+use crate::limits::admission::Admission;
+use crate::limits::open_connections::OpenConnections;
 use crate::limits::rate_limiter::RateLimiter;
 use crate::limits::response_budget::ResponseBudget;
 use crate::settings::{HttpSettings, LiteNodes, SettingsRequest};
 use crate::tls::browser_certificate::CertificateFiles;
 
-/// The open files that streams leave to the rest of the node.
-const RESERVED_FILES: u64 = 2_048;
-/// The number of streams that is possible with any limit of open files.
-const MIN_STREAMS: u64 = 192;
+/// Without a rate limit in the settings, the requests per second that a network may send without a
+/// valid credential.
+const UNTRUSTED_RATE: u32 = 200;
 /// The number of calls that streams and long polls can have at once, apart from their waits and
 /// their [`RecordReads`].
 const WATCHER_READS: usize = 256;
-
-/// Lets this process open as many files as the system allows it, up to 65,536. Each stream needs
-/// one, and shells begin with 1,024.
-pub fn raise_file_limit() {
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    let wanted = maximum.unwrap_or(u64::MAX).min(65_536);
-    if current.is_some_and(|current| current < wanted) {
-        // Otherwise, there are fewer streams.
-        let _ = setrlimit(
-            Resource::Nofile,
-            Rlimit {
-                current: Some(wanted),
-                maximum,
-            },
-        );
-    }
-}
+/// The longest wait for a turn among them.
+const MAX_WATCHER_WAIT: Duration = Duration::from_mins(1);
 
 /// Signals that the server stops.
 #[derive(Clone, Debug)]
@@ -97,9 +82,9 @@ pub(crate) struct AppState {
     pub(crate) history: Arc<History>,
     pub(crate) counters: HttpCounters,
     pub(crate) request_ids: RequestIdGenerator,
-    pub(crate) streams: StreamLimiter,
+    pub(crate) admission: Arc<Admission>,
     /// See [`WATCHER_READS`].
-    pub(crate) watcher_reads: Semaphore,
+    watcher_reads: Semaphore,
     pub(crate) record_reads: Arc<RecordReads>,
     pub(crate) parked_waiters: ParkedWaiters,
     pub(crate) last_key_page: LastKeyPage,
@@ -114,8 +99,6 @@ pub(crate) struct AppState {
     pub(crate) has_former_names: bool,
     /// Whether clients on loopback may use plain HTTP, although the main address has TLS.
     pub(crate) has_plain_loopback: bool,
-    /// Whether the rate limit also applies to applications on this machine.
-    pub(crate) limits_loopback: bool,
     pub(crate) last_backup: Arc<LastBackup>,
     pub(crate) scrape_cache: ScrapeCache,
     pub(crate) stuck_templates: StuckTemplates,
@@ -127,87 +110,13 @@ pub(crate) struct AppState {
     pub(crate) consul_switch: watch::Sender<Option<Arc<ConsulSwitch>>>,
     /// `None` unless `hivemind-lite` runs the server.
     pub(crate) lite: Option<Weak<dyn LiteNodes>>,
+    /// Whether anonymous clients may use logs and runs.
+    pub(crate) is_demo: bool,
     pub(crate) catalog: SharedCatalog,
     pub(crate) credential_uses: Arc<CredentialUses>,
     /// The operator's certificate for HTTPS.
     pub(crate) certificate_files: Option<CertificateFiles>,
     rate_limiter: Mutex<RateLimiter>,
-}
-
-/// Limits the open event streams. Clients of the Unix socket, of loopback and of other computers
-/// have separate limits, so that they cannot block each other. A remote network may have an eighth
-/// of its limit.
-pub(crate) struct StreamLimiter {
-    socket: FairSlotPool<IpAddr>,
-    loopback: FairSlotPool<IpAddr>,
-    remote: FairSlotPool<IpAddr>,
-    /// The size of each pool.
-    max: usize,
-    /// The maximum of all pools together, because each stream is an open file.
-    max_files: u64,
-}
-
-impl StreamLimiter {
-    fn new(max: usize) -> Self {
-        StreamLimiter {
-            socket: FairSlotPool::new(max, max),
-            loopback: FairSlotPool::new(max, max),
-            remote: FairSlotPool::new(max, max / 8),
-            max,
-            max_files: getrlimit(Resource::Nofile)
-                .current
-                .unwrap_or(u64::MAX)
-                .saturating_sub(RESERVED_FILES)
-                .max(MIN_STREAMS),
-        }
-    }
-
-    /// Reserves a stream for a client. Returns `None` if it has as many as it may.
-    pub(crate) fn take(&self, client: ClientAddr) -> Option<PoolSlot<IpAddr>> {
-        let (pool, network) = self.pool_of(client);
-        let slot = pool.try_acquire(network)?;
-        // The count includes the new slot.
-        if self.open() as u64 > self.max_files {
-            return None;
-        }
-        Some(slot)
-    }
-
-    fn pool_of(&self, client: ClientAddr) -> (&FairSlotPool<IpAddr>, IpAddr) {
-        let this_machine = Ipv4Addr::LOCALHOST.into();
-        match client {
-            ClientAddr::Unix(_) => (&self.socket, this_machine),
-            ClientAddr::Tcp(_) | ClientAddr::Plaintext(_) if client.is_loopback() => {
-                (&self.loopback, this_machine)
-            }
-            ClientAddr::Tcp(address)
-            | ClientAddr::Plaintext(address)
-            | ClientAddr::Member(address) => (&self.remote, source_network(address.ip())),
-        }
-    }
-
-    /// If all streams that a client may have are open, closes one whose client does not read.
-    pub(crate) async fn free_slot(&self, client: ClientAddr, connections: &OpenConnections) {
-        let (pool, network) = self.pool_of(client);
-        // If the pool has capacity, only the limit of the network can be reached.
-        let is_full = pool.used() >= self.max || self.open() as u64 >= self.max_files;
-        let has_slot = |connection: &OpenConnection| {
-            let Some(other) = connection.stream_client() else {
-                return false;
-            };
-            let (its_pool, its_network) = self.pool_of(other);
-            std::ptr::eq(its_pool, pool) && (is_full || its_network == network)
-        };
-        connections.take_slot(|| self.take(client), has_slot).await;
-    }
-
-    /// The number of open streams.
-    pub(crate) fn open(&self) -> usize {
-        [&self.socket, &self.loopback, &self.remote]
-            .into_iter()
-            .map(FairSlotPool::used)
-            .sum()
-    }
 }
 
 impl AppState {
@@ -236,16 +145,22 @@ impl AppState {
             journal,
         ));
         let connections = Arc::new(OpenConnections::default());
+        let rate_limiter = if limits.has_rate_limit() {
+            RateLimiter::new(limits.requests_per_second, limits.request_burst)
+        } else {
+            RateLimiter::new(UNTRUSTED_RATE, 2 * UNTRUSTED_RATE)
+        };
         AppState {
             catalog: SharedCatalog::new(handle.clone()),
             credential_uses: Arc::default(),
             certificate_files: None,
             lite: None,
+            is_demo: false,
             handle,
             history,
             counters: HttpCounters::default(),
             request_ids: RequestIdGenerator::new(),
-            streams: StreamLimiter::new(limits.streams),
+            admission: Arc::new(Admission::new(limits, Arc::clone(&connections))),
             watcher_reads: Semaphore::new(WATCHER_READS),
             record_reads: Arc::new(RecordReads::new()),
             parked_waiters: ParkedWaiters::default(),
@@ -258,17 +173,13 @@ impl AppState {
             shutdown,
             has_former_names: false,
             has_plain_loopback: false,
-            limits_loopback: limits.has_own_rate(),
             last_backup: Arc::default(),
             scrape_cache: ScrapeCache::default(),
             stuck_templates: StuckTemplates::default(),
             daemon: None,
             port_status_requests: None,
             consul_switch: watch::Sender::default(),
-            rate_limiter: Mutex::new(RateLimiter::new(
-                limits.requests_per_second,
-                limits.request_burst,
-            )),
+            rate_limiter: Mutex::new(rate_limiter),
             settings,
             own_hosts,
         }
@@ -315,6 +226,23 @@ impl AppState {
         }
     }
 
+    /// Waits until a stream or long poll may call a region. Thousands can start at once, and must
+    /// not delay other requests.
+    pub(crate) async fn watcher_turn(&self) -> Result<SemaphorePermit<'_>, ClientError> {
+        let start = Instant::now();
+        let mut turn = std::pin::pin!(self.watcher_reads.acquire());
+        while start.elapsed() < MAX_WATCHER_WAIT {
+            if let Ok(turn) = timeout(self.settings.limits.request_timeout, &mut turn).await {
+                return Ok(turn.expect("the semaphore is never closed"));
+            }
+            let view = self.handle.view();
+            if view.is_none_or(|view| view.condition.degraded) {
+                return Err(ClientError::Unavailable);
+            }
+        }
+        Err(ClientError::Busy)
+    }
+
     /// Applies the rate limit to a request.
     pub(crate) fn check_rate(&self, client: ClientAddr) -> Result<(), ApiError> {
         let client = match client {
@@ -329,40 +257,11 @@ impl AppState {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .take(client, Instant::now());
-        let too_many = |wait: std::time::Duration| {
+        let too_many = |wait: Duration| {
             let seconds = wait.as_secs() + 1;
             ApiError::new(ApiErrorKind::TooMany, "too many requests from this address")
                 .retry_after(seconds)
         };
         allowed.map_err(too_many)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::client_addr::UnixPeer;
-    use super::*;
-
-    #[test]
-    fn the_streams_of_one_client_do_not_block_other_clients() {
-        let streams = StreamLimiter::new(16);
-        let net = |address: &str| ClientAddr::Tcp(format!("{address}:1").parse().unwrap());
-        let all_of = |client| std::iter::from_fn(|| streams.take(client)).collect::<Vec<_>>();
-        let local = all_of(net("127.0.0.1"));
-        assert_eq!(local.len(), 16);
-        let remote = all_of(net("192.0.2.1"));
-        assert_eq!(remote.len(), 2);
-        assert!(
-            streams.take(net("192.0.2.2")).is_some(),
-            "another remote client"
-        );
-        assert!(
-            streams
-                .take(ClientAddr::Unix(UnixPeer { uid: 0, pid: None }))
-                .is_some(),
-            "the Unix socket"
-        );
-        drop(local);
-        assert!(streams.take(net("[::1]")).is_some());
     }
 }
