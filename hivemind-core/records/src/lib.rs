@@ -50,7 +50,7 @@ pub use request::released::error::RegionError;
 pub use request::released::query::{RegionAnswer, RegionQuery};
 pub use request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
 pub use state::run_table::RunTable;
-pub use state::run_table::turn_changes::VERSION as SNAPSHOT_VERSION;
+pub use state::snapshot::JOB_RULES_VERSION as SNAPSHOT_VERSION;
 pub use state::snapshot::files_of_snapshot;
 
 #[doc(hidden)]
@@ -85,6 +85,7 @@ pub mod internal {
     pub use crate::repair::digester::Digester;
     pub use crate::repair::distrust::{distrust_records, has_other_history, trust_records};
     pub use crate::request::key_rights::check_registry_key;
+    pub use crate::request::private_logs::{PRIVATE_LOGS, SYSLOG_CONSUMERS, refuse_private_log};
     pub use crate::request::reply_parts::PageStart;
     pub use crate::request::runs::{
         FileRefusal, ReplacedTurn, RolloutProgress, TurnChange, TurnOutlook,
