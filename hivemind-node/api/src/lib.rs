@@ -30,6 +30,9 @@ pub mod internal {
 
     /// A response with a backup has this header for each host that did not send a missing region.
     pub const BACKUP_FAILURE: &str = "hivemind-backup-failure";
+    /// A request for a backup has this header with the [`SNAPSHOT_VERSION`] of its client.
+    pub const SNAPSHOT_FORMAT: &str = "hivemind-snapshot-format";
+    pub use hivemind_records::SNAPSHOT_VERSION;
 }
 
 /// The default port of the HTTP API.

@@ -53,13 +53,18 @@ def test_the_released_tool_saves_a_whole_backup_or_says_what_it_lacks(old_progra
             voter.hivemind("backup", "--force", file)
             return b"hm:recrd" in file.read_bytes()
 
-        # The tool rewrites a download that it continues, and drops the files that seem unused.
+        # The tool rewrites a download that it continues, and would drop the files of snapshots that it cannot decode.
         until(has_file_of_records, 180)
-        file.rename(file.with_suffix(".partial"))
+        partial = file.rename(file.with_suffix(".partial"))
+        with pytest.raises(CommandError, match="older than the node"):
+            old_tool("backup", file)
+        assert not file.exists()
+        partial.unlink()
         until(lambda: old_tool("backup", file))
         assert b"hm:recrd" in file.read_bytes()
         voter.hivemind("backup", "verify", file)
-        old_tool("backup", "verify", file)
+        with pytest.raises(CommandError, match="newer version"):
+            old_tool("backup", "verify", file)
 
         host = Node(cluster, "us1")
         host.admission_options = ["--regions", "us"]

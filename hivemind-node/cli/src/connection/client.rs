@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_api::internal::{SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
 use hivemind_client::internal::{ApiResponse, NodeClient, RetryPolicy, SendError};
@@ -470,6 +471,10 @@ impl ApiClient {
         let accept = HeaderValue::from_static("application/octet-stream");
         let request = ApiRequest::new(Method::POST, path.to_owned())
             .header(header::ACCEPT, accept)
+            .header(
+                HeaderName::from_static(SNAPSHOT_FORMAT),
+                u16::from(SNAPSHOT_VERSION).into(),
+            )
             .json(body);
         let _progress = self.progress();
         let response = self.open(request, DOWNLOAD_LIMITS).await?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::Response;
-use hivemind_api::internal::BACKUP_FAILURE;
+use hivemind_api::internal::{BACKUP_FAILURE, SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_api::model::ApiErrorKind::{
     BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable,
 };
@@ -100,12 +100,30 @@ async fn note_backup(request: &RequestContext) -> Result<Response, ApiError> {
     )
 }
 
+/// Refuses to continue a download for a client that may not decode the snapshots. It keeps only the
+/// files that these name, so it would save a backup without records.
+pub(super) fn check_continuation(
+    request: &RequestContext,
+    saved_files: &[String],
+) -> Result<(), ApiError> {
+    let header = request.headers.get(SNAPSHOT_FORMAT);
+    let format = header.and_then(|value| value.to_str().ok()?.parse::<u8>().ok());
+    if saved_files.is_empty() || format >= Some(SNAPSHOT_VERSION) {
+        return Ok(());
+    }
+    Err(ApiError::new(
+        Conflict,
+        "this client is older than the node, so it cannot continue an interrupted backup; upgrade it, or delete the file that ends with .partial",
+    ))
+}
+
 async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let BackupOptions {
         ca_passphrase,
         copy,
         saved_files,
     } = request.body()?;
+    check_continuation(request, &saved_files)?;
     if ca_passphrase
         .as_ref()
         .is_some_and(|passphrase| passphrase.chars().count() < MIN_PASSPHRASE)

@@ -15,7 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
-use super::backup::{BACKUP_TIMEOUT, BACKUP_TYPE, respond_with};
+use super::backup::{BACKUP_TIMEOUT, BACKUP_TYPE, check_continuation, respond_with};
 use super::region_recovery::{continue_region, copies_of_voters};
 use crate::api_error::ApiError;
 use crate::limits::response_budget::MAX_RESERVATION;
@@ -94,6 +94,7 @@ struct StoredBackupPiece {
 
 async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let RegionBackupBody { saved_files } = request.body()?;
+    check_continuation(request, &saved_files)?;
     let name = created_name(request)?;
     let view = request.view()?;
     let (group, region) = find(request, &view, &name)?;
