@@ -28,15 +28,15 @@ impl Removal {
     fn effect(self, name: &str) -> String {
         match self {
             Removal::Leave => format!(
-                "{name} leaves the cluster. To return, it needs a new join token and an empty data \
+                "this makes {name} leave the cluster. To return, it needs a new join token and an empty data \
                  directory"
             ),
             Removal::Evict { keep_token: true } => {
-                format!("{name} is removed from the cluster. Its key is revoked for good")
+                format!("this removes {name} from the cluster, and revokes its key for good")
             }
             Removal::Evict { keep_token: false } => format!(
-                "{name} is removed from the cluster. Its key is revoked for good, and so is the \
-                 join token that admitted it"
+                "this removes {name} from the cluster, and revokes its key and the join token that \
+                 admitted it for good"
             ),
         }
     }
