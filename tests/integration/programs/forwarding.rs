@@ -68,8 +68,8 @@ fn a_plain_host_does_what_only_voters_can_if_it_has_a_credential() {
             .collect::<String>(),
     )
     .unwrap();
-    for grants in ["on", "off"] {
-        voter.hivemind(&["grants", grants]).success();
+    for change in [&["grants", "on"][..], &["grants", "off", "--yes"]] {
+        voter.hivemind(change).success();
         let as_root = host.hivemind(&["token", "create"]);
         assert!(
             as_root.status == 1
@@ -109,9 +109,17 @@ fn a_change_on_a_spare_voter_has_a_known_outcome_although_the_leader_has_just_st
             == 3
     });
     let (spare, _spare_daemon) = candidate("eu4");
+    // Otherwise, the fourth candidate would be a learner.
+    until(
+        || "eu4 keeps its place".to_owned(),
+        || (second.hivemind(&["voters", "remove", "eu4"]).status == 0).then_some(()),
+    );
     // From this refusal, the spare voter learns which voter leads. Its next proposal would go
     // there.
-    assert_eq!(spare.hivemind(&["token", "create"]).status, 1);
+    until(
+        || "the spare voter acts as a voter".to_owned(),
+        || (spare.hivemind(&["token", "create"]).status == 1).then_some(()),
+    );
 
     leader_daemon.signal(Signal::STOP);
     until(

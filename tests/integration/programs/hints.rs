@@ -90,7 +90,8 @@ fn a_run_that_needs_a_shell_or_a_script_names_both_options() {
         (&["uptime -p"][..], 2),
         (&["--", "./deploy.sh"], 1),
         (&["--", "cd", "/srv"], 1),
-        (&["--", "echo", "a", "&&", "echo", "b"], 0),
+        (&["--", "echo", "a", "&&", "echo", "b"], 2),
+        (&["--", "echo", "a", "|", "cat"], 0),
     ] {
         let options = ["run", "--on", "web1", "--wait", "--signing-key-file", &key];
         let output = cluster.voter.hivemind(&[&options, command].concat());

@@ -291,7 +291,7 @@ fn an_instance_with_an_id_is_served_while_all_its_checks_pass_also_after_a_crash
     let daemon = host.start_daemon();
     let deployer = credential(&host, "deployer", &["--grant", "register my-web"]);
     let options = format!(
-        "--address 192.0.2.7 --tag v2 --tag rule=Host(`a`) --meta env=prod --check tcp://{dns} --check-ttl 1h"
+        "--address 192.0.2.7 --tag v2 --tag rule=Host(`a`) --meta env=prod --check tcp://{dns} --check-ttl 1h --when-all-fail empty"
     );
     run(
         &host,

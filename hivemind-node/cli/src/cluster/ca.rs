@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
 use super::lock_out;
-use super::members::member_name;
+use super::member_lookup::member_name;
 use crate::connection::client::ApiClient;
 use crate::connection::lite;
 use crate::connection::server_address::{ServerArgs, node_ca_certificates};

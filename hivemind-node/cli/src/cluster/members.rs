@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
     ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody,
-    Located, LocatedMembers, MaybeEphemeral, Member, MemberRef, MemberState, PermissionsBody,
-    PermissionsResult, SiteBody, SiteResult, Status, VotingStatus,
+    Located, LocatedMembers, MaybeEphemeral, Member, MemberState, PermissionsBody,
+    PermissionsResult, SiteBody, SiteResult, VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
@@ -20,6 +20,7 @@ use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warni
 use super::drain_checks::{Lookup, refuse_outage, remaining_drains};
 use super::drain_wait::wait_for_clients;
 use super::host_versions::HostVersions;
+use super::member_lookup::{find_host, name_or_own};
 use super::removal::evict;
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
@@ -179,11 +180,6 @@ pub(crate) fn voting_status_name(voting_status: VotingStatus) -> &'static str {
         VotingStatus::Learner => "learner",
         VotingStatus::Voter => "voter",
     }
-}
-
-/// The name of a member, or its id if the name is not known.
-pub(crate) fn member_name(member: &MemberRef) -> String {
-    member.name.clone().unwrap_or_else(|| member.id.clone())
 }
 
 /// Says that a host is drained, and why, after its state.
@@ -469,17 +465,6 @@ fn names_in(
         .collect())
 }
 
-/// The name in the arguments, or that of the node which receives the request.
-pub(super) async fn name_or_own(
-    client: &ApiClient,
-    name: Option<&NodeName>,
-) -> Result<String, CliError> {
-    match name {
-        Some(name) => Ok(name.to_string()),
-        None => Ok(client.get::<Status>("/api/v1/status").await?.name),
-    }
-}
-
 /// Stops sending clients to the services of a host.
 pub(crate) async fn drain(
     client: &ApiClient,
@@ -544,22 +529,6 @@ async fn is_only_service(client: &ApiClient, name: &str) -> bool {
             .iter()
             .any(|listed| listed.detail.instance.name == name)
     })
-}
-
-/// A member, or a host that is down.
-pub(super) async fn find_host(
-    client: &ApiClient,
-    name: &str,
-    consistency: &str,
-) -> Result<Option<Member>, CliError> {
-    let path = format!("/api/v1/members/{name}?consistency={consistency}");
-    match client.get(&path).await {
-        Err(CliError::Refused(_)) => {}
-        member => return member.map(Some),
-    }
-    let failed = fetch_failed(client).await?;
-    let host = failed.into_iter().find(|host| host.failure.name == name);
-    Ok(host.and_then(|host| host.member).map(|member| member.item))
 }
 
 /// Sends clients to the services of a drained host again.

@@ -8,6 +8,7 @@ pub(crate) mod features;
 mod fork_warning;
 mod host_versions;
 pub(crate) mod lock_out;
+pub(crate) mod member_lookup;
 pub(crate) mod members;
 pub(crate) mod monitoring;
 pub(crate) mod raft_groups;

@@ -12,7 +12,7 @@ use hivemind_core::ids::NodeName;
 use super::access::id_prefix::short_id;
 use super::drain_checks::{Lookup, Outage};
 use super::fork_warning::warn_of_fork;
-use super::members::{find_host, member_name, name_or_own};
+use super::member_lookup::{find_host, member_name, name_or_own};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;

@@ -13,7 +13,7 @@ use hivemind_client::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::cluster::raft_groups::comparison::{self, VerifyArgs, describe_comparison};
 use crate::cluster::raft_groups::copy_progress::describe_progress;
 use crate::cluster::raft_groups::group_title::title_of;

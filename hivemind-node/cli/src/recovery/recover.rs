@@ -14,7 +14,7 @@ use serde::Serialize;
 
 use super::region_copies::describe_plans;
 use crate::cluster::lock_out;
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::{confirm, confirm_effect, read_recovery_key};

@@ -14,7 +14,7 @@ use http::Method;
 
 use super::backup::encryption::DecryptionArgs;
 use super::region_upload::RegionUpload;
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::cluster::raft_groups::copy_progress::follow_new_voters;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;

@@ -71,12 +71,12 @@ fn a_newer_format_and_an_invalid_format_file_are_distinct_errors() {
     let dir = tempfile::tempdir().unwrap();
     drop(create_voter(dir.path()));
     let format = dir.path().join("format");
-    fs::write(&format, "hivemind data folder, format 7\n").unwrap();
+    fs::write(&format, "hivemind data folder, format 8\n").unwrap();
     assert!(matches!(
         open_error(dir.path()),
         OpenError::NewerFormat {
-            found: 7,
-            supported: 6
+            found: 8,
+            supported: 7
         }
     ));
     for content in ["", "hivemind data folder, format 0\n", "nonsense"] {

@@ -7,7 +7,7 @@ use hivemind_api::model::{
 use hivemind_core::ids::NodeId;
 
 use crate::cluster::access::credentials::describe;
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::cluster::role_list::{describe_roles, regions_in, roles_in};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;

@@ -4,7 +4,8 @@ use hivemind_api::model::{Certificate, Role, Status, StatusReport, VotingStatus}
 use serde::Serialize;
 
 use super::problems;
-use crate::cluster::members::{member_name, voting_status_name};
+use crate::cluster::member_lookup::member_name;
+use crate::cluster::members::voting_status_name;
 use crate::cluster::role_list::region_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use super::group_title::title_of;
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::{Printer, counted};
 use crate::terminal::progress::ProgressLine;

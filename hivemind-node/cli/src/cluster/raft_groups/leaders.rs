@@ -6,7 +6,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::SiteName;
 
-use crate::cluster::members::member_name;
+use crate::cluster::member_lookup::member_name;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;

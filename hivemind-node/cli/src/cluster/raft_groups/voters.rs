@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep};
 
 use super::copy_progress::describe_progress;
 use super::group_title::title_of;
-use crate::cluster::members::{member_name, voting_status_name};
+use crate::cluster::member_lookup::member_name;
+use crate::cluster::members::voting_status_name;
 use crate::cluster::role_list::{SITE, table_with_regions};
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
