@@ -164,6 +164,7 @@ fn a_host_with_the_cache_of_its_former_membership_gets_a_new_cluster_state() {
 #[test]
 fn a_node_whose_cache_is_older_than_its_membership_resyncs() {
     let mut net = Network::new();
+    net.settings.control.voters = Some(3);
     net.bootstrap("v1", NodeKind::Voter);
     net.run(Duration::from_secs(1));
     // This cache knows no other member.

@@ -14,9 +14,10 @@ use super::network::{Network, NodeKind};
 /// first.
 const TRIES: u64 = 20;
 
-/// The leader v1, two more voters, and a host.
+/// The leader v1, two more voters, and a host. A further candidate stays a spare.
 fn cluster() -> Network {
     let mut net = Network::new();
+    net.settings.control.voters = Some(3);
     net.bootstrap("v1", NodeKind::Voter);
     net.run(Duration::from_secs(1));
     for (name, kind) in [

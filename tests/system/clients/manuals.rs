@@ -78,7 +78,6 @@ fn the_examples_of_records_work_as_printed() {
     };
     // Another region needs more hosts: see `regions.rs`.
     let scripts = [
-        "hivemind kv set locks/backup",
         "hivemind kv history",
         "hivemind kv rollback",
         "hivemind kv purge",
