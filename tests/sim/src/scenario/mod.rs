@@ -274,7 +274,7 @@ fn run_seed(
         Scenario::DamagedFiles => damaged_files::setup(options.seed, profile),
         Scenario::SickDisks | Scenario::DifferingCopies => sick_disks::setup(options.seed, profile),
         Scenario::Watchers => ChaosSetup {
-            settings: Settings::default(),
+            settings: with_three_votes(),
             profile,
             voters: watchers::VOTERS,
         },
@@ -285,12 +285,12 @@ fn run_seed(
         },
         Scenario::StateMachine => state_machine::setup(options.seed, profile),
         Scenario::Pauses => ChaosSetup {
-            settings: Settings::default(),
+            settings: with_three_votes(),
             profile,
             voters: pauses::VOTERS,
         },
         Scenario::GrayFailure => ChaosSetup {
-            settings: Settings::default(),
+            settings: with_three_votes(),
             profile,
             voters: gray_failure::VOTERS,
         },
@@ -768,4 +768,11 @@ impl ScenarioRun<'_> {
 
 fn node_name(name: &str) -> NodeName {
     NodeName::new(name).expect("the names made in this program are valid")
+}
+
+/// Settings with which further candidates stay spare, to replace a voter.
+fn with_three_votes() -> Settings {
+    let mut settings = Settings::default();
+    settings.control.voters = Some(3);
+    settings
 }
