@@ -187,6 +187,7 @@ impl Follower {
                 record.issued.is_some() && why_not_ordered(name, &settings.domains).is_none();
             let certificate = AutomaticCertificate {
                 issued: record.issued.clone(),
+                is_staging: false,
                 renewal: is_renewed.then_some(record.renewal),
                 failure: failure.map(Failure::describe),
             };
@@ -202,6 +203,7 @@ impl Follower {
             domains: settings.domains.clone(),
             thumbprint: account.thumbprint,
             names,
+            deactivation_failure: None,
         }
     }
 

@@ -9,8 +9,17 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::Url;
+
 /// The name of the certificate with which a route asks for an automatic one.
 pub const AUTOMATIC_CERTIFICATE: &str = "auto";
+/// The staging environments of Let's Encrypt, Google Trust Services and Buypass.
+const STAGING_HOSTS: [&str; 4] = [
+    "acme-staging-v02.api.letsencrypt.org",
+    "acme-staging.api.letsencrypt.org",
+    "dv.acme-v02.test-api.pki.goog",
+    "api.test4.buypass.no",
+];
 
 /// What the cluster has for its proxies.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,6 +30,9 @@ pub struct AutomaticCertificates {
     pub thumbprint: Option<String>,
     /// By server name.
     pub names: BTreeMap<String, AutomaticCertificate>,
+    /// Why an account that `hivemind acme rotate` has replaced is still active.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deactivation_failure: Option<String>,
 }
 
 /// The state of one server name.
@@ -28,6 +40,9 @@ pub struct AutomaticCertificates {
 pub struct AutomaticCertificate {
     /// `None` before the first one.
     pub issued: Option<Arc<IssuedCertificate>>,
+    /// Whether `issued` is from a staging CA, which no browser trusts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_staging: bool,
     /// When it will be renewed.
     pub renewal: Option<u64>,
     /// Why the last order has failed, and when the next one follows.
@@ -97,6 +112,14 @@ pub fn why_not_ordered(name: &str, domains: &BTreeSet<String>) -> Option<String>
     Some(format!(
         "{reason}; run `hivemind acme enable {name} --agree-tos`, or {OWN}"
     ))
+}
+
+/// Whether the URL of an ACME directory is that of a public CA's staging environment.
+pub fn is_known_staging_ca(directory: &str) -> bool {
+    let host = Url::split(directory).host().trim_end_matches('.');
+    STAGING_HOSTS
+        .iter()
+        .any(|known| host.eq_ignore_ascii_case(known))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 
 pub use crate::automatic_certificates::{
     AUTOMATIC_CERTIFICATE, AutomaticCertificate, AutomaticCertificates, CertificateDemand,
-    IssuedCertificate, PrivateKey, why_not_ordered,
+    IssuedCertificate, PrivateKey, is_known_staging_ca, why_not_ordered,
 };
 pub use crate::catalog::choice::{HealthRank, Tally};
 pub use crate::catalog::datacenters::{CONSUL_ROLE, Datacenter, Datacenters};
