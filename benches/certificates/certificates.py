@@ -1,5 +1,6 @@
 """How long three proxies need for automatic certificates, with Pebble as their CA."""
 
+import functools
 import sys
 import time
 
@@ -40,7 +41,23 @@ def many_names(is_slow: bool) -> Figures:
         yield f"99 of 100 names, if a validation takes {pace}: {seconds:.0f} s, {reloads} reloads", seconds <= 180 and reloads <= 20
 
 
-ROWS = {"one": one_name, "hundred": lambda: many_names(is_slow=False), "slow": lambda: many_names(is_slow=True)}
+def late_dns() -> Figures:
+    names = [f"site{number}.{DOMAIN}" for number in range(SAMPLES)]
+    with HttpsCluster() as cluster:
+        for name in names:
+            cluster.point(name, NOWHERE)
+        cluster.enable()
+        cluster.publish(*map(route, names))
+        # After its second failure, a name waits for two minutes.
+        wait_until("each name has failed twice", lambda: cluster.ca.orders() >= 2 * SAMPLES)
+        times = []
+        for name in names:
+            cluster.point(name, *(proxy.address for proxy in cluster.proxies))
+            times.append(wait_until("all proxies have HTTPS", functools.partial(cluster.serial, name)))
+        yield f"from a late DNS record to HTTPS on all proxies: {min(times):.1f} to {max(times):.1f} s", max(times) <= 30
+
+
+ROWS = {"one": one_name, "hundred": lambda: many_names(is_slow=False), "slow": lambda: many_names(is_slow=True), "late": late_dns}
 
 if __name__ == "__main__":
     sys.exit(report_rows(__doc__, ROWS))

@@ -19,7 +19,7 @@ DNS_MANAGEMENT = "127.0.0.1:8055"
 
 
 class Pebble:
-    """Create and use it in its network namespace, which can have only one. It forgets everything when it ends."""
+    """Create and use it in its network namespace. It forgets everything when it ends."""
 
     def __init__(
         self,
@@ -28,16 +28,19 @@ class Pebble:
         default_address: str,
         address: str = "127.0.0.1",
         names: tuple[str, ...] = (),
-        port: int = PORT,
+        number: int = 0,
         lifetime: int = 90 * 86_400,
         program: Path = DEBIAN_PEBBLE,
         environment: dict[str, str] | None = None,
     ) -> None:
         """It validates all server names at port 80 of `default_address`, and issues certificates for `lifetime` seconds.
 
-        Clients reach it at `address`, or by one of `names`.
+        Clients reach it at `address`, or by one of `names`. A further one in the namespace needs a `number`, and uses the first one's DNS.
         """
-        self.folder = sandbox.folder / "pebble"
+        port = PORT + 10 * number
+        self._management_port = MANAGEMENT_PORT + number
+        name = f"pebble{number or ''}"
+        self.folder = sandbox.folder / name
         self.folder.mkdir()
         self.directory = f"https://{address}:{port}/dir"
         #: Its own HTTPS is signed by this certificate.
@@ -45,7 +48,7 @@ class Pebble:
         self._create_certificates(["IP:127.0.0.1", f"IP:{address}", *(f"DNS:{name}" for name in names)])
         settings = {
             "listenAddress": f"{address}:{port}",
-            "managementListenAddress": f"127.0.0.1:{MANAGEMENT_PORT}",
+            "managementListenAddress": f"127.0.0.1:{self._management_port}",
             "certificate": "cert.pem",
             "privateKey": "key.pem",
             "httpPort": 80,
@@ -56,14 +59,16 @@ class Pebble:
         }
         (self.folder / "pebble.json").write_text(json.dumps({"pebble": settings}))
         only_dns = ["-http01=", "-https01=", "-tlsalpn01=", "-defaultIPv6=", f"-defaultIPv4={default_address}"]
-        sandbox.spawn("pebble-dns", "pebble-challtestsrv", f"-dns01={DNS}", f"-management={DNS_MANAGEMENT}", *only_dns)
+        if number == 0:
+            sandbox.spawn("pebble-dns", "pebble-challtestsrv", f"-dns01={DNS}", f"-management={DNS_MANAGEMENT}", *only_dns)
         variables = os.environ | {"PEBBLE_VA_NOSLEEP": "1"} | (environment or {})
-        self.program = sandbox.spawn("pebble", program, "-config", "pebble.json", "-dnsserver", DNS, cwd=self.folder, env=variables)
+        self.program = sandbox.spawn(name, program, "-config", "pebble.json", "-dnsserver", DNS, cwd=self.folder, env=variables)
         self.trust_in_directory = ssl.create_default_context(cafile=self.directory_ca)
         https = urllib.request.HTTPSHandler(context=self.trust_in_directory)
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
         #: The certificates that it issues are signed by this one.
         self.root = until(lambda: self.manage("roots/0"))
+        self.trust = ssl.create_default_context(cadata=self.root)
 
         def dns_is_ready() -> bool:
             self.point("ready.test", default_address)
@@ -80,7 +85,7 @@ class Pebble:
 
     def manage(self, path: str, body: object = None) -> str:
         """Sends a request to its management interface."""
-        return self._send(f"https://127.0.0.1:{MANAGEMENT_PORT}/{path}", body)
+        return self._send(f"https://127.0.0.1:{self._management_port}/{path}", body)
 
     def point(self, name: str, address: str) -> None:
         """Lets it validate one server name at another address."""

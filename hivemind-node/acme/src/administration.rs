@@ -1,7 +1,6 @@
 //! What an operator can do: `hivemind acme` and its subcommands.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,8 +9,8 @@ use hivemind_client::ClientError;
 use hivemind_client::internal::Refused as _;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::internal::why_not_ordered;
-use hivemind_sections::{Url, dns_names};
 use hivemind_types::view::View;
+use hivemind_types::wire::feature::V0_2_0;
 use instant_acme::LetsEncrypt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -19,21 +18,19 @@ use thiserror::Error;
 use tokio::time::timeout;
 
 use crate::connection::CaConnection;
+use crate::enabling::{enabled_settings, needs_newest_proxies, parse_domains};
 use crate::fault::{Fault, quoted};
-use crate::records::{AccountRecord, Failure, NameRecord, RetiredAccount, Settings};
+use crate::records::{AccountRecord, Failure, NameRecord};
+use crate::registration::new_key;
+use crate::settings::{Ca, Settings};
 use crate::status::status;
 use crate::store::Store;
 use crate::system::now;
 use crate::table::{SETTINGS_KEY, Stored, Table, account_key, name_key};
 
-const DEFAULT_DIRECTORY: &str = LetsEncrypt::Production.url();
-const DEFAULT_TERMS: &str = "https://letsencrypt.org/repository/";
+const LETS_ENCRYPT_TERMS: &str = "https://letsencrypt.org/repository/";
 /// How long `enable` waits for the directory of another CA.
 const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(3);
-const MAX_DOMAINS: usize = 1000;
-const MAX_URL_BYTES: usize = 1024;
-/// RFC 5321, section 4.5.3.1.3.
-const MAX_EMAIL_BYTES: usize = 254;
 
 /// Why a request of an operator has failed. Each text says what to do.
 #[derive(Debug, Error)]
@@ -78,40 +75,96 @@ impl Administration {
         status(&self.table, view, now())
     }
 
-    /// Adds domains. What the request leaves out stays as it is. Returns a warning if another CA
-    /// than the default does not respond; only the proxies must reach it.
+    /// Adds domains, or gives them another CA. What the request leaves out stays as it is. Returns
+    /// a warning if another CA than Let's Encrypt does not respond; only the proxies must reach it.
     ///
     /// # Errors
     /// [`AdministrationError`].
     pub async fn enable(
         &mut self,
         request: &AcmeEnableBody,
+        view: &View,
     ) -> Result<Option<String>, AdministrationError> {
-        let settings = enabled_settings(self.table.settings(), request)?;
-        let terms = terms_of(&settings, self.is_dry_run).await?;
-        if !request.agree_tos {
-            let directory = &settings.directory;
-            let terms = match terms {
-                Ok(Some(url)) => format!("read the CA's terms of service at {url}"),
-                Ok(None) => "ask the CA for its terms of service".to_owned(),
-                Err(fault) => format!("read the terms of service that {directory} names ({fault})"),
-            };
+        let former = self.table.settings().clone();
+        let mut settings = enabled_settings(&self.table, request)?;
+        if view.cluster_state.has_feature(V0_2_0) {
+            self.forget_unused_cas(&mut settings);
+        } else if needs_newest_proxies(&former, &settings) {
             return Err(Refused(format!(
-                "nothing was changed; {terms}, and repeat this command with --agree-tos"
+                "a staging CA, or a CA for only some domains, needs the feature {V0_2_0}, which is not enabled yet; `hivemind features list` shows why"
+            )));
+        } else {
+            settings.other_cas.clear();
+        }
+        let warning = self.check_consent(request, &settings).await?;
+        // The proxies respond with one thumbprint, so the key must outlast a change of the main CA.
+        if settings.main.directory != former.main.directory
+            && let Some(key) = self.table.shared_key()
+        {
+            let account = account_key(&settings.main.directory);
+            self.change(&account, |one: &mut AccountRecord| one.use_key(key))
+                .await?;
+        }
+        self.write_settings(settings.clone()).await?;
+        self.retry_accounts(|ca| {
+            let is_new = settings.is_in_use(&ca.directory) && !former.is_in_use(&ca.directory);
+            is_new || *ca != former.ca(&ca.directory) || settings.email != former.email
+        })
+        .await?;
+        self.retry_names(|name, record| {
+            settings.directory_for(name, record) != former.directory_for(name, record)
+        })
+        .await?;
+        Ok(warning)
+    }
+
+    /// Refuses a request without consent to the terms of its CAs. Returns why one does not respond.
+    async fn check_consent(
+        &self,
+        request: &AcmeEnableBody,
+        settings: &Settings,
+    ) -> Result<Option<String>, AdministrationError> {
+        let domains = parse_domains(&request.domains)?;
+        let mut directories: BTreeSet<&str> = domains
+            .iter()
+            .map(|one| settings.directory_of(one))
+            .collect();
+        if directories.is_empty() {
+            directories.insert(&settings.main.directory);
+        }
+        let mut steps = Vec::new();
+        let mut warning = None;
+        for directory in directories {
+            steps.push(
+                match terms_of(&settings.ca(directory), self.is_dry_run).await? {
+                    Ok(Some(url)) => format!("read the CA's terms of service at {url}"),
+                    Ok(None) => "ask the CA for its terms of service".to_owned(),
+                    Err(fault) => {
+                        let reason = warning.insert(fault.reason);
+                        format!("read the terms of service that {directory} names ({reason})")
+                    }
+                },
+            );
+        }
+        if !request.agree_tos {
+            return Err(Refused(format!(
+                "nothing was changed; {}, and repeat this command with --agree-tos",
+                steps.join(", ")
             )));
         }
-        let former = self.table.settings();
-        let has_other_ca = former.directory != settings.directory;
-        let has_repair =
-            former.directory_ca != settings.directory_ca || former.email != settings.email;
-        self.write_settings(settings).await?;
-        if has_other_ca || has_repair {
-            self.retry_account().await?;
-        }
-        if has_other_ca {
-            self.retry_names(|_| true).await?;
-        }
-        Ok(terms.err().map(|fault| fault.reason))
+        Ok(warning)
+    }
+
+    /// A former CA stays while `rotate` must deactivate its account, or a name has its certificate.
+    fn forget_unused_cas(&self, settings: &mut Settings) {
+        let records = self.table.names.values();
+        let issued = records.filter_map(|record| record.value.issued.as_ref());
+        let mut needed: BTreeSet<&String> = issued.map(|one| &one.directory).collect();
+        needed.extend(settings.directories.values());
+        settings.other_cas.retain(|ca| {
+            let account = self.table.account(&ca.directory).value;
+            needed.contains(&ca.directory) || account.may_be_active()
+        });
     }
 
     /// Removes these domains, or all. Their certificates stay in use, but are not renewed. Returns a
@@ -131,6 +184,7 @@ impl Administration {
         let unknown = domains.difference(&settings.domains).next();
         let warning = unknown.map(|domain| format!("`{domain}` was not among the allowed domains"));
         settings.domains.retain(|domain| !domains.contains(domain));
+        (settings.directories).retain(|domain, _| settings.domains.contains(domain));
         let is_covered = |domain: &&String| why_not_ordered(domain, &settings.domains).is_none();
         if let Some(domain) = domains.iter().find(is_covered) {
             return Err(Refused(format!(
@@ -158,33 +212,30 @@ impl Administration {
                 )));
             }
         }
-        self.retry_account().await?;
-        self.retry_names(|other| name.as_ref().is_none_or(|name| name == other))
+        self.retry_accounts(|_| true).await?;
+        self.retry_names(|other, _| name.as_ref().is_none_or(|name| name == other))
             .await
     }
 
-    /// Lets the proxies replace the account and all certificates. These stay in use until then.
+    /// Lets the proxies replace the accounts and all certificates. These stay in use until then.
     ///
     /// # Errors
     /// [`AdministrationError`]. The request can be retried.
     pub async fn rotate(&mut self) -> Result<(), AdministrationError> {
         self.allowed_domains()?;
-        // The account comes first, so that no new certificate is ordered with the former one.
-        let key = account_key(&self.table.settings().directory);
-        self.change(&key, |account: &mut AccountRecord| {
-            let current = account.key.take().zip(account.url.take());
-            let current = current.map(|(key, url)| RetiredAccount { key, url });
-            *account = AccountRecord {
-                retired: current.or(account.retired.take()),
-                ..AccountRecord::default()
-            };
-        })
-        .await?;
+        // The key comes first, so that no new certificate is ordered with a former account. This
+        // one write also outdates the accounts at the other CAs.
+        let key = new_key();
+        let account = account_key(&self.table.settings().main.directory);
+        self.change(&account, |one: &mut AccountRecord| one.use_key(&key))
+            .await?;
         let names: Vec<String> = self.table.names.keys().cloned().collect();
         for name in names {
             self.change(&name_key(&name), |record: &mut NameRecord| {
                 record.renewal = record.renewal.min(now());
                 record.order = None;
+                // The former account may have been the cause.
+                end_pause(&mut record.failure);
             })
             .await?;
         }
@@ -222,19 +273,35 @@ impl Administration {
         Ok(())
     }
 
-    async fn retry_account(&self) -> Result<(), AdministrationError> {
-        let key = account_key(&self.table.settings().directory);
-        self.change(&key, |one: &mut AccountRecord| end_pause(&mut one.failure))
-            .await
+    async fn retry_accounts(
+        &self,
+        is_chosen: impl Fn(&Ca) -> bool,
+    ) -> Result<(), AdministrationError> {
+        let mut keys = Vec::new();
+        for ca in self.table.settings().cas() {
+            if is_chosen(ca) {
+                keys.push(account_key(&ca.directory));
+            }
+        }
+        for key in keys {
+            self.change(&key, |account: &mut AccountRecord| {
+                end_pause(&mut account.failure);
+                for former in &mut account.still_active {
+                    end_pause(&mut former.failure);
+                }
+            })
+            .await?;
+        }
+        Ok(())
     }
 
     async fn retry_names(
         &self,
-        is_chosen: impl Fn(&str) -> bool,
+        is_chosen: impl Fn(&str, &NameRecord) -> bool,
     ) -> Result<(), AdministrationError> {
         let mut keys = Vec::new();
         for (name, record) in &self.table.names {
-            if record.value.failure.is_some() && is_chosen(name) {
+            if record.value.failure.is_some() && is_chosen(name, &record.value) {
                 keys.push(name_key(name));
             }
         }
@@ -276,182 +343,17 @@ fn end_pause(failure: &mut Option<Failure>) {
 
 /// The URL of the terms. It contacts only a CA that the operator has named, and none in a dry run.
 async fn terms_of(
-    settings: &Settings,
+    ca: &Ca,
     is_dry_run: bool,
 ) -> Result<Result<Option<String>, Fault>, AdministrationError> {
-    let connection = CaConnection::new(settings)
+    let connection = CaConnection::new(ca)
         .map_err(|error| Invalid(format!("the file of --directory-ca is not usable: {error}")))?;
-    if settings.directory == DEFAULT_DIRECTORY {
-        return Ok(Ok(Some(DEFAULT_TERMS.to_owned())));
+    if [LetsEncrypt::Production.url(), LetsEncrypt::Staging.url()].contains(&&*ca.directory) {
+        return Ok(Ok(Some(LETS_ENCRYPT_TERMS.to_owned())));
     }
     if is_dry_run {
         return Ok(Ok(None));
     }
-    let terms = timeout(DIRECTORY_TIMEOUT, connection.terms(&settings.directory)).await;
+    let terms = timeout(DIRECTORY_TIMEOUT, connection.terms(&ca.directory)).await;
     Ok(terms.unwrap_or_else(|_| Err(Fault::unavailable("the CA does not respond"))))
-}
-
-fn enabled_settings(
-    former: &Settings,
-    request: &AcmeEnableBody,
-) -> Result<Settings, AdministrationError> {
-    let mut settings = former.clone();
-    // The CA outlasts `disable`, so that a public one never replaces a private one unasked.
-    if settings.directory.is_empty() {
-        DEFAULT_DIRECTORY.clone_into(&mut settings.directory);
-    }
-    settings.domains.extend(parse_domains(&request.domains)?);
-    if !(1..=MAX_DOMAINS).contains(&settings.domains.len()) {
-        return Err(Invalid(format!(
-            "allow 1 to {MAX_DOMAINS} domains; each includes the names below it"
-        )));
-    }
-    if let Some(directory) = &request.directory
-        && *directory != settings.directory
-    {
-        check_directory(directory)?;
-        settings.directory.clone_from(directory);
-        // The trust in a private CA must not pass to another one.
-        settings.directory_ca = None;
-    }
-    if let Some(pem) = &request.directory_ca {
-        settings.directory_ca = Some(only_certificates(pem));
-    }
-    if let Some(email) = &request.email {
-        settings.email = parse_email(email)?;
-    }
-    Ok(settings)
-}
-
-fn parse_domains(texts: &[String]) -> Result<BTreeSet<String>, AdministrationError> {
-    let parse = |text: &String| {
-        let reason = if text.starts_with("*.") {
-            "leave out `*.`, because a domain includes the names below it".to_owned()
-        } else if text.parse::<IpAddr>().is_ok() {
-            "an IP address gets no automatic certificate; use a DNS name".to_owned()
-        } else {
-            match dns_names::parse_absolute(text) {
-                Ok(name) => return Ok(name.trim_end_matches('.').to_owned()),
-                Err(error) => format!("{error}. Write it as in `example.org`"),
-            }
-        };
-        Err(Invalid(format!(
-            "`{}` is not a domain: {reason}",
-            quoted(text)
-        )))
-    };
-    texts.iter().map(parse).collect()
-}
-
-fn check_directory(text: &str) -> Result<(), AdministrationError> {
-    let url = Url::split(text);
-    let is_valid = text.len() <= MAX_URL_BYTES
-        && text.parse::<http::Uri>().is_ok()
-        && url.has_scheme("https")
-        && url.credentials().is_none()
-        && url.port().is_ok()
-        && !url.host().is_empty();
-    if is_valid {
-        return Ok(());
-    }
-    Err(Invalid(
-        "the directory must be an HTTPS URL without a password, such as https://ca.example.org/acme/directory"
-            .to_owned(),
-    ))
-}
-
-/// An empty text removes the address.
-fn parse_email(text: &str) -> Result<Option<String>, AdministrationError> {
-    if text.is_empty() {
-        return Ok(None);
-    }
-    // These would add addresses or headers to the `mailto` URL (RFC 8555, section 7.3).
-    let is_plain = |c: char| c.is_ascii_graphic() && !",?<>:".contains(c);
-    let has_parts = text.split_once('@').is_some_and(|(user, domain)| {
-        !user.is_empty() && dns_names::parse_absolute(domain).is_ok()
-    });
-    if has_parts && text.len() <= MAX_EMAIL_BYTES && text.chars().all(is_plain) {
-        return Ok(Some(text.to_owned()));
-    }
-    Err(Invalid(format!(
-        "`{}` is not an e-mail address; give one, such as ops@example.org",
-        quoted(text)
-    )))
-}
-
-/// A file may also have the CA's private key, which must not be stored.
-fn only_certificates(pem: &str) -> String {
-    let mut certificates = String::new();
-    let mut is_inside = false;
-    for line in pem.lines().map(str::trim) {
-        is_inside |= line == "-----BEGIN CERTIFICATE-----";
-        if is_inside {
-            certificates.extend([line, "\n"]);
-        }
-        is_inside &= !line.starts_with("-----END");
-    }
-    certificates
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::{Value, json};
-
-    use super::*;
-
-    fn enabled(former: &Settings, request: Value) -> Result<Settings, AdministrationError> {
-        enabled_settings(former, &serde_json::from_value(request).unwrap())
-    }
-
-    #[test]
-    fn a_repetition_adds_domains_and_keeps_the_ca() {
-        let certificate = "-----BEGIN CERTIFICATE-----\nAA==\n-----END CERTIFICATE-----\n";
-        let file = format!("{certificate}-----BEGIN KEY-----\nAA==\n-----END KEY-----\n");
-        let request = json!({ "domains": ["A.org."], "directory": "https://ca.test/dir", "directory_ca": file.replace('\n', "\r\n") });
-        let first = enabled(&Settings::default(), request).unwrap();
-        assert_eq!(first.directory_ca.as_deref(), Some(certificate));
-
-        let second = enabled(&first, json!({ "domains": ["b.org"] })).unwrap();
-        assert_eq!(Vec::from_iter(&second.domains), ["a.org", "b.org"]);
-        assert_eq!(second.directory, first.directory);
-        assert_eq!(second.directory_ca, first.directory_ca);
-
-        let disabled = Settings {
-            domains: BTreeSet::new(),
-            ..first.clone()
-        };
-        assert_eq!(
-            enabled(&disabled, json!({ "domains": ["a.org"] })).unwrap(),
-            first
-        );
-
-        let moved = enabled(&second, json!({ "directory": "https://other.test/dir" })).unwrap();
-        assert_eq!(moved.directory_ca, None);
-    }
-
-    #[test]
-    fn the_default_ca_is_lets_encrypt() {
-        let settings = enabled(&Settings::default(), json!({ "domains": ["a.org"] })).unwrap();
-        assert_eq!(
-            settings.directory,
-            "https://acme-v02.api.letsencrypt.org/directory"
-        );
-    }
-
-    #[test]
-    fn bad_values_are_refused() {
-        for request in [
-            json!({}),
-            json!({ "domains": ["*.a.org"] }),
-            json!({ "domains": ["192.0.2.1"] }),
-            json!({ "domains": ["https://a.org"] }),
-            json!({ "domains": ["a.org"], "directory": "http://ca.test/dir" }),
-            json!({ "domains": ["a.org"], "directory": "https://u:p@ca.test/dir" }),
-            json!({ "domains": ["a.org"], "email": "ops" }),
-            json!({ "domains": ["a.org"], "email": "a@a.org,b@a.org" }),
-        ] {
-            let result = enabled(&Settings::default(), request.clone());
-            assert!(matches!(result, Err(Invalid(_))), "{request}");
-        }
-    }
 }

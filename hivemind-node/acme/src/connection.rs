@@ -9,16 +9,18 @@ use hivemind_net::connect_to;
 use hivemind_net::http::{HttpSender, SendError};
 use hivemind_net::internal::{read_body, sender_trusting};
 use hivemind_sections::Url;
-use http::header::{HOST, RETRY_AFTER};
-use http::{HeaderMap, Request, Response, StatusCode};
+use http::header::{HOST, RETRY_AFTER, USER_AGENT};
+use http::{HeaderMap, HeaderValue, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
 use instant_acme::{BodyWrapper, BytesResponse, HttpClient, Problem};
 use tokio::time::timeout;
 
 use crate::fault::{Fault, quoted};
-use crate::records::Settings;
+use crate::settings::Ca;
 use crate::system::now;
 
+/// It names the client and its library (RFC 8555, section 6.1).
+const CLIENT: &str = concat!("hivemind/", env!("CARGO_PKG_VERSION"), " instant-acme");
 const TIMEOUT: Duration = Duration::from_secs(15);
 /// A chain has a few kilobytes, and a value in the table at most 512.
 const MAX_RESPONSE: usize = 64 << 10;
@@ -31,30 +33,35 @@ pub(crate) struct CaConnection(HttpSender);
 
 impl CaConnection {
     /// The error says why `directory_ca` is not usable.
-    pub(crate) fn new(settings: &Settings) -> io::Result<Self> {
-        match &settings.directory_ca {
+    pub(crate) fn new(ca: &Ca) -> io::Result<Self> {
+        match &ca.directory_ca {
             Some(pem) => sender_trusting(pem).map(CaConnection),
             None => Ok(CaConnection(HttpSender::default())),
         }
     }
 
-    /// The URL of the CA's terms of service, if its directory names one.
-    pub(crate) async fn terms(&self, directory: &str) -> Result<Option<String>, Fault> {
-        let request = Request::get(directory).header("user-agent", "hivemind");
-        let response = self.send(request.body(String::new()).map_err(Fault::garbage)?);
-        let body = response.await?.into_body();
-        let fields: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
+    /// The fields of the CA's directory (RFC 8555, section 7.1.1).
+    pub(crate) async fn directory(&self, url: &str) -> Result<serde_json::Value, Fault> {
+        let request = Request::get(url).body(String::new());
+        let response = self.send(request.map_err(Fault::garbage)?).await?;
+        let fields: serde_json::Value = serde_json::from_slice(response.body()).unwrap_or_default();
         if !fields["newOrder"].is_string() {
-            return Err(Fault::refused(
+            return Err(Fault::unavailable(
                 "that URL is not the directory of an ACME server",
             ));
         }
+        Ok(fields)
+    }
+
+    /// The URL of the CA's terms of service, if its directory names one.
+    pub(crate) async fn terms(&self, directory: &str) -> Result<Option<String>, Fault> {
+        let fields = self.directory(directory).await?;
         Ok(fields["meta"]["termsOfService"].as_str().map(quoted))
     }
 
     /// A response with the status 429 or 5xx is an error, because `instant-acme` would drop its
     /// `Retry-After`.
-    async fn send(&self, request: Request<String>) -> Result<Response<Bytes>, Fault> {
+    pub(crate) async fn send(&self, request: Request<String>) -> Result<Response<Bytes>, Fault> {
         let Ok(response) = timeout(TIMEOUT, self.exchange(request)).await else {
             let seconds = TIMEOUT.as_secs();
             return Err(Fault::unavailable(format!(
@@ -87,7 +94,9 @@ impl CaConnection {
         let server = format!("{}:{}", url.written_host(), port.unwrap_or(443));
         *request.uri_mut() = url.request_target().parse().map_err(Fault::garbage)?;
         let host = url.address().parse().map_err(Fault::garbage)?;
-        request.headers_mut().insert(HOST, host);
+        let headers = request.headers_mut();
+        headers.insert(HOST, host);
+        headers.insert(USER_AGENT, HeaderValue::from_static(CLIENT));
 
         let unreachable = |error: &dyn std::fmt::Display| {
             Fault::unavailable(format!("cannot reach the CA at {server}: {error}"))

@@ -7,8 +7,11 @@ use instant_acme::Problem;
 use thiserror::Error;
 use tokio::time::Instant;
 
-/// The number of characters that a message quotes of the CA's text.
-const MAX_DETAIL: usize = 200;
+use crate::records::Reach;
+
+/// The number of characters that a message quotes of the CA's text. The longest texts of Let's
+/// Encrypt, with a date and a link, have about half as many.
+const MAX_DETAIL: usize = 1000;
 
 /// A failure of a request to the CA.
 #[derive(Clone, Debug, Error)]
@@ -24,9 +27,14 @@ pub(crate) struct Fault {
 pub(crate) enum FaultKind {
     /// The CA has decided. The next attempt needs a new order, and may count for a rate limit.
     Refused,
+    /// The CA has refused, because it did not get the response to its challenge. The probe
+    /// reached this much at that time.
+    NotValidated(Reach),
+    /// The CA refuses the account. It may have deactivated that.
+    Unauthorized,
     /// The CA gave no usable response. The same order may succeed later.
     Unavailable,
-    /// The CA has lost the account.
+    /// The CA has lost the account, or a proxy has replaced it.
     UnknownAccount,
 }
 
@@ -67,28 +75,24 @@ impl Fault {
         Fault::unavailable(format!("the CA's response is not valid ACME ({cause})"))
     }
 
-    /// The types are those of RFC 8555, section 6.7.
+    /// Turns a refusal into an outage, so that the next attempt continues the same order.
+    pub(crate) fn keeping_the_order(mut self) -> Self {
+        if self.kind == FaultKind::Refused {
+            self.kind = FaultKind::Unavailable;
+        }
+        self
+    }
+
+    /// The fault of a request. The types are those of RFC 8555, section 6.7.
     pub(crate) fn of_problem(problem: &Problem) -> Self {
-        use FaultKind::{Refused, Unavailable, UnknownAccount};
-        let name = problem.r#type.as_deref().unwrap_or_default();
-        let (kind, words) = match name.trim_start_matches("urn:ietf:params:acme:error:") {
-            "dns" => (
-                Refused,
-                "the CA cannot resolve the name; let it point to the proxies",
-            ),
-            "connection" => (
-                Refused,
-                "the CA cannot reach the name on port 80; check its addresses in DNS, and the firewall",
-            ),
-            "unauthorized" | "incorrectResponse" => (
-                Refused,
-                "the CA got a wrong response, probably from another web server; let all addresses of the name lead to the proxies",
-            ),
+        use FaultKind::{Refused, Unauthorized, Unavailable, UnknownAccount};
+        let (kind, words) = match problem_type(problem) {
+            "unauthorized" => (Unauthorized, "the CA does not authorize the account"),
             "caa" => (Refused, "a CAA record in DNS excludes this CA"),
             "rejectedIdentifier" => (Refused, "the CA issues no certificate for this name"),
             "invalidContact" | "unsupportedContact" => (
                 Refused,
-                "the CA refuses the address; repeat `hivemind acme enable` with another `--email`",
+                "the CA needs a valid address; repeat `hivemind acme enable` with another `--email`",
             ),
             "externalAccountRequired" => (
                 Refused,
@@ -99,14 +103,24 @@ impl Fault {
             "badNonce" | "orderNotReady" | "serverInternal" => (Unavailable, "the CA has a fault"),
             _ => (Refused, "the CA refuses the request"),
         };
-        let reason = match &problem.detail {
-            Some(detail) => format!("{words} (it says: {})", quoted(detail)),
-            None => words.to_owned(),
-        };
         Fault {
             kind,
-            ..Fault::refused(reason)
+            ..Fault::refused(with_detail(words, problem))
         }
+    }
+}
+
+/// The type of a problem, without its namespace.
+pub(crate) fn problem_type(problem: &Problem) -> &str {
+    let name = problem.r#type.as_deref().unwrap_or_default();
+    name.trim_start_matches("urn:ietf:params:acme:error:")
+}
+
+/// Appends the CA's own text. It comes last, because `hivemind problems` shortens a long message.
+pub(crate) fn with_detail(words: &str, problem: &Problem) -> String {
+    match &problem.detail {
+        Some(detail) => format!("{words} (the CA says: {})", quoted(detail)),
+        None => words.to_owned(),
     }
 }
 
@@ -127,7 +141,7 @@ impl From<instant_acme::Error> for Fault {
     }
 }
 
-/// A text of the CA, on one line. A long one loses its middle, because the cause is often last.
+/// A foreign text, on one line. An overlong one loses its middle, because the cause is often last.
 pub(crate) fn quoted(text: &str) -> String {
     let printable = |c: char| if c.is_control() { ' ' } else { c };
     let mut characters: Vec<char> = text.trim().chars().map(printable).collect();

@@ -16,11 +16,11 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::lasting_error::LastingError;
-use crate::records::{Failure, NameRecord};
+use crate::records::{Failure, NameRecord, ProxyRecord};
 use crate::schedule::Job;
 use crate::store::Store;
 use crate::system::now;
-use crate::table::{Table, failure_of, name_key, proxy_key};
+use crate::table::{Table, name_key, proxy_key};
 
 /// Each new certificate reloads nginx. So it waits this long for each other order that is due.
 const WAIT_PER_ORDER: Duration = Duration::from_secs(1);
@@ -84,13 +84,14 @@ impl Follower {
         loop {
             let held_until = self.pass_on(&table);
             self.tables.send_replace(table.clone());
-            if table.demands.get(&self.proxy).map(|one| &**one) == self.demand.as_ref() {
+            let own = self.own_record();
+            if table.proxies.get(&self.proxy).map(|one| &**one) == own.as_ref() {
                 written = None;
-            } else if let Some(demand) = &self.demand
-                && written != self.demand
+            } else if let Some(record) = &own
+                && written != own
             {
-                self.store.put(&proxy_key(&self.proxy), demand).await?;
-                written.clone_from(&self.demand);
+                self.store.put(&proxy_key(&self.proxy), record).await?;
+                written = own;
             }
             errors.clear();
             tokio::select! {
@@ -103,6 +104,14 @@ impl Follower {
                 () = sleep_until(held_until.unwrap_or_else(Instant::now)), if held_until.is_some() => {}
             }
         }
+    }
+
+    fn own_record(&self) -> Option<ProxyRecord> {
+        let addresses = self.role.listen().iter().map(|address| address.ip());
+        Some(ProxyRecord {
+            demand: self.demand.clone()?,
+            addresses: addresses.filter(|ip| !ip.is_unspecified()).collect(),
+        })
     }
 
     async fn wait_for_table(&mut self) -> Result<(), ClientError> {
@@ -153,7 +162,7 @@ impl Follower {
     fn pass_on(&mut self, table: &Table) -> Option<Instant> {
         let current = self.role.certificates();
         // Before `hivemind acme enable`, the role must behave as without automatic certificates.
-        if current.is_none() && table.settings().directory.is_empty() {
+        if current.is_none() && table.settings().main.directory.is_empty() {
             return None;
         }
         let next = self.certificates_in(table);
@@ -177,17 +186,16 @@ impl Follower {
     fn certificates_in(&self, table: &Table) -> AutomaticCertificates {
         let now = now();
         let settings = table.settings();
-        let account = table.account().value;
         let new_name = NameRecord::default();
         let mut names = BTreeMap::new();
         for name in table.names.keys().chain(self.demanded_names()) {
             let record = table.names.get(name).map_or(&new_name, |one| &one.value);
-            let failure = failure_of(record, &account, &settings.directory, now);
+            let failure = table.failure_of(name, record, now);
             let is_renewed =
                 record.issued.is_some() && why_not_ordered(name, &settings.domains).is_none();
             let certificate = AutomaticCertificate {
                 issued: record.issued.clone(),
-                is_staging: false,
+                is_staging: settings.has_staging_certificate(record),
                 renewal: is_renewed.then_some(record.renewal),
                 failure: failure.map(Failure::describe),
             };
@@ -197,13 +205,15 @@ impl Follower {
         }
         // Until the table has them again.
         for (name, issued) in self.newer_than(table) {
-            names.entry(name).or_default().issued = Some(issued);
+            let certificate: &mut AutomaticCertificate = names.entry(name).or_default();
+            certificate.is_staging = settings.is_staging(&issued.directory);
+            certificate.issued = Some(issued);
         }
         AutomaticCertificates {
             domains: settings.domains.clone(),
-            thumbprint: account.thumbprint,
+            thumbprint: table.thumbprint().cloned(),
             names,
-            deactivation_failure: None,
+            deactivation_failure: table.deactivation_failure().map(Failure::describe),
         }
     }
 
@@ -215,7 +225,10 @@ impl Follower {
         let now = now();
         let settings = table.settings();
         let is_due = |name: &&String| match table.names.get(*name) {
-            Some(record) => record.value.due_job(&settings.directory, now) == Some(Job::Order),
+            Some(record) => {
+                let directory = settings.directory_for(name, &record.value);
+                record.value.due_job(directory, now) == Some(Job::Order)
+            }
             None => true,
         };
         let due = self.demanded_names().filter(is_due);

@@ -8,18 +8,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::ClientError;
+use hivemind_runtime::NodeHandle;
+use hivemind_sections::internal::PrivateKey;
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeStatus, ChallengeType, Identifier, NewOrder, Order,
-    OrderStatus, RetryPolicy,
+    OrderStatus, Problem, RetryPolicy,
 };
+use tokio::sync::watch;
 
-use crate::certificate;
+use crate::advice::failed_validation;
 use crate::fault::{AttemptError, Fault, FaultKind, quoted};
+use crate::probe::Probe;
+use crate::proxies::known_proxies;
 use crate::records::{AccountRecord, NameRecord, OpenOrder};
 use crate::schedule::{Job, next_check};
+use crate::settings::Settings;
 use crate::store::Store;
 use crate::system::{now, random};
-use crate::table::{Stored, account_key, name_key};
+use crate::table::{Stored, Table, account_key, name_key};
+use crate::{account, certificate};
 
 /// How an order is polled while the CA validates or issues, unless it sends `Retry-After`.
 const POLLING: RetryPolicy = RetryPolicy::new()
@@ -30,12 +37,21 @@ const POLLING: RetryPolicy = RetryPolicy::new()
 /// A CA may respond with an internal error if it does not know the replaced certificate. So later
 /// attempts name none.
 const MAX_OUTAGES_WITH_REPLACES: u32 = 3;
+/// A replica of the CA may not know an order yet. So a refusal to show it counts as an outage this
+/// often, before the order is given up.
+const MAX_OUTAGES_WITH_UNKNOWN_ORDER: u32 = 3;
 
-/// What the jobs of one round share.
+/// What the jobs of one round at one CA share.
 #[derive(Clone)]
 pub(crate) struct Session {
+    pub(crate) node: NodeHandle,
     pub(crate) store: Store,
+    pub(crate) tables: watch::Receiver<Table>,
+    /// Those of this round. It ends when they change.
+    pub(crate) settings: Arc<Settings>,
     pub(crate) account: Account,
+    /// The key of `account`.
+    pub(crate) key: PrivateKey,
     /// The URL of the CA's directory.
     pub(crate) directory: String,
     /// The name of this proxy.
@@ -48,6 +64,9 @@ impl Session {
         let key = name_key(name);
         // The proxy's cache of the table may lack the result of the last job.
         let mut record: Stored<NameRecord> = self.store.get(&key).await?;
+        if self.settings.directory_for(name, &record.value) != self.directory {
+            return Ok(());
+        }
         match record.value.due_job(&self.directory, now()) {
             None => return Ok(()),
             Some(Job::CheckRenewal) => self.check_renewal(name, &mut record.value).await,
@@ -55,11 +74,9 @@ impl Session {
                 Ok(()) => tracing::info!(name, "got a certificate"),
                 Err(AttemptError::Store(error)) => return Err(error),
                 Err(AttemptError::Ca(fault)) => {
+                    let fault = self.repair_account(fault).await?;
                     tracing::warn!(name, %fault, "got no certificate");
                     record.value.fail(&fault, &self.proxy, now());
-                    if fault.kind == FaultKind::UnknownAccount {
-                        self.register_again().await;
-                    }
                 }
             },
         }
@@ -72,7 +89,7 @@ impl Session {
         record: &mut Stored<NameRecord>,
     ) -> Result<(), AttemptError> {
         let (mut order, open) = match record.value.open_order(&self.directory, now()) {
-            Some(open) => (self.account.order(open.url.clone()).await?, open.clone()),
+            Some(open) => (self.resume(open, &record.value).await?, open.clone()),
             None => self.begin(name, record).await?,
         };
         if order.state().status == OrderStatus::Pending {
@@ -88,9 +105,14 @@ impl Session {
             order.finalize_csr(&request).await?;
         }
         if order.state().status == OrderStatus::Invalid {
-            return Err(why_invalid(&mut order).await.into());
+            return Err(self.why_invalid(name, &mut order).await.into());
         }
-        let chain = order.poll_certificate(&POLLING).await?;
+        let chain = match order.poll_certificate(&POLLING).await {
+            Ok(chain) => chain,
+            Err(error) if order.state().status == OrderStatus::Invalid => return Err(error.into()),
+            // The CA may have issued the certificate, and another order would cost a second one.
+            Err(error) => return Err(Fault::from(error).keeping_the_order().into()),
+        };
         let mut issued = certificate::accept(chain, name, &open, now())?;
         // The proxies keep the later of two certificates, and their clocks can differ.
         if let Some(former) = &record.value.issued {
@@ -98,6 +120,17 @@ impl Session {
         }
         record.value = NameRecord::with(Arc::new(issued));
         Ok(())
+    }
+
+    async fn resume(&self, open: &OpenOrder, record: &NameRecord) -> Result<Order, Fault> {
+        let outages = record.failure.as_ref().map_or(0, |one| one.outages);
+        let order = self.account.order(open.url.clone()).await;
+        match order.map_err(Fault::from) {
+            Err(fault) if outages < MAX_OUTAGES_WITH_UNKNOWN_ORDER => {
+                Err(fault.keeping_the_order())
+            }
+            order => order,
+        }
     }
 
     /// Creates an order, and stores it.
@@ -134,7 +167,10 @@ impl Session {
                 Err(instant_acme::Error::Unsupported(_)) => {}
                 // An order whose response was lost may have replaced it already.
                 Err(instant_acme::Error::Api(problem))
-                    if Fault::of_problem(&problem).kind == FaultKind::Refused => {}
+                    if matches!(
+                        Fault::of_problem(&problem).kind,
+                        FaultKind::Refused | FaultKind::Unauthorized
+                    ) => {}
                 ordered => return Ok(ordered?),
             }
         }
@@ -166,6 +202,32 @@ impl Session {
                 Some(next_check(wish, now()))
             }
         };
+    }
+
+    /// It is always a refusal, because such an order cannot continue.
+    async fn why_invalid(&self, name: &str, order: &mut Order) -> Fault {
+        let of_challenge = problem_of_challenge(order).await;
+        let Some(problem) = of_challenge.or_else(|| order.state().error.clone()) else {
+            return Fault::refused("the CA has ended the order without a reason");
+        };
+        let probe = Probe::run(name, self.account.key_thumbprint()).await;
+        let view = self.node.view();
+        let proxies = view.map(|view| known_proxies(&self.tables.borrow(), &view));
+        failed_validation(&problem, &probe, &self.proxy, &proxies.unwrap_or_default())
+    }
+
+    /// Prepares a new registration if a fault shows that the account is gone. Returns the fault to
+    /// report.
+    async fn repair_account(&self, fault: Fault) -> Result<Fault, ClientError> {
+        if fault.kind == FaultKind::UnknownAccount {
+            self.register_again().await;
+        } else if fault.kind == FaultKind::Unauthorized
+            // A CA also refuses single names in this way.
+            && let Ok(false) = account::is_active(&self.account, &self.settings).await
+        {
+            return account::recover(&self.store, &self.settings, &self.key).await;
+        }
+        Ok(fault)
     }
 
     /// Lets the next round register the same key, so that the proxies keep its thumbprint.
@@ -201,18 +263,10 @@ async fn ask_for_validation(order: &mut Order) -> Result<(), Fault> {
     Ok(())
 }
 
-/// It is always a refusal, because such an order cannot continue.
-async fn why_invalid(order: &mut Order) -> Fault {
-    let mut problem = order.state().error.clone();
+/// Why the validation has failed, if it has.
+async fn problem_of_challenge(order: &mut Order) -> Option<Problem> {
     let mut authorizations = order.authorizations();
-    while let Some(Ok(mut authorization)) = authorizations.next().await {
-        if let Ok(state) = authorization.refresh().await {
-            let of_challenge = state.challenges.iter().find_map(|one| one.error.clone());
-            problem = of_challenge.or(problem);
-        }
-    }
-    match problem {
-        Some(problem) => Fault::refused(Fault::of_problem(&problem).reason),
-        None => Fault::refused("the CA has ended the order without a reason"),
-    }
+    let mut authorization = authorizations.next().await?.ok()?;
+    let state = authorization.refresh().await.ok()?;
+    state.challenges.iter().find_map(|one| one.error.clone())
 }

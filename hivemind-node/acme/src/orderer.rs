@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_client::internal::Refused as _;
@@ -13,20 +14,19 @@ use hivemind_runtime::NodeHandle;
 use hivemind_sections::internal::why_not_ordered;
 use hivemind_types::ids::NodeName;
 use hivemind_types::view::View;
-use hivemind_types::wire::member_info::MemberInfo;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::account;
-use crate::fault::{AttemptError, FaultKind};
 use crate::lasting_error::LastingError;
 use crate::order::Session;
-use crate::records::{Failure, NameRecord};
+use crate::proxies::{is_proxy, is_running_proxy};
+use crate::records::{AccountRecord, NameRecord};
 use crate::schedule::Job;
 use crate::store::{LOCK_TTL, Store};
 use crate::system::{now, random};
-use crate::table::{LOCK_KEY, Table, account_key, name_key, proxy_key};
+use crate::table::{LOCK_KEY, Table, name_key, proxy_key};
 
 /// How often the times in the table are compared with the clock, which can jump.
 const TICK: Duration = Duration::from_secs(1);
@@ -41,19 +41,25 @@ const RELOAD_WAIT: Duration = Duration::from_secs(1);
 /// The proxy that has failed to reach the CA leaves the next attempt to others for this many seconds.
 const HEAD_START: u64 = 2;
 
-/// What is due.
+/// What is due. A directory stands for its CA.
 #[derive(Default)]
 struct Plan {
-    has_registration: bool,
-    /// The server names with a job at the CA.
-    names: Vec<String>,
+    /// The directories at which a former account is to be deactivated.
+    deactivations: Vec<String>,
+    /// The directories at which the account is to be registered or updated.
+    registrations: BTreeSet<String>,
+    /// The directory of each server name that has a job.
+    names: BTreeMap<String, String>,
     /// The keys that nothing needs any more.
     obsolete: Vec<(String, Option<Revision>)>,
 }
 
 impl Plan {
-    fn needs_ca(&self) -> bool {
-        self.has_registration || !self.names.is_empty()
+    fn is_empty(&self) -> bool {
+        self.deactivations.is_empty()
+            && self.registrations.is_empty()
+            && self.names.is_empty()
+            && self.obsolete.is_empty()
     }
 }
 
@@ -83,7 +89,7 @@ impl Orderer {
         loop {
             let table = self.tables.borrow_and_update().clone();
             let plan = self.plan(&table);
-            if table.lock.is_none() && (plan.needs_ca() || !plan.obsolete.is_empty()) {
+            if table.lock.is_none() && !plan.is_empty() {
                 // All proxies see the work at once, and each should get its turn.
                 sleep(Duration::from_millis(random() % 200)).await;
                 let result = self.work_under_lock().await;
@@ -107,24 +113,19 @@ impl Orderer {
         };
         let now = now();
         let settings = table.settings();
-        let account = table.account().value;
         let mut plan = Plan {
             obsolete: obsolete_keys(table, &view, now),
             ..Plan::default()
         };
-        let is_paused = account.failure.as_ref().is_some_and(|failure| {
-            let delay = if failure.proxy == self.proxy {
-                HEAD_START
-            } else {
-                0
-            };
-            now < failure.next_attempt + delay
-        });
-        if settings.domains.is_empty() || is_paused {
+        if settings.domains.is_empty() {
             return plan;
         }
-        plan.has_registration = account.needs_registration(settings);
-
+        let key = table.shared_key();
+        // Whether each CA has jobs: those of the domains, and those that renew their certificates.
+        let mut is_needed: BTreeMap<&str, bool> = BTreeMap::new();
+        for ca in settings.cas() {
+            is_needed.insert(&ca.directory, settings.is_in_use(&ca.directory));
+        }
         let is_up = |proxy: &str| {
             let member = NodeName::new(proxy)
                 .ok()
@@ -132,49 +133,90 @@ impl Orderer {
             member.is_some_and(|member| is_running_proxy(member, &view))
         };
         let new_name = NameRecord::default();
-        let mut orders = Vec::new();
+        let mut jobs = Vec::new();
         for name in table.demanded_names(is_up) {
             let record = table.names.get(name).map_or(&new_name, |one| &one.value);
-            match record.due_job(&settings.directory, now) {
-                None => {}
-                Some(_) if why_not_ordered(name, &settings.domains).is_some() => {}
-                Some(Job::CheckRenewal) => plan.names.push(name.clone()),
-                Some(Job::Order) => orders.push(name),
+            let directory = settings.directory_for(name, record);
+            if let Some(job) = record.due_job(directory, now)
+                && why_not_ordered(name, &settings.domains).is_none()
+            {
+                is_needed.insert(directory, true);
+                jobs.push((name, directory, job));
             }
         }
-        let mut former = std::mem::take(&mut self.waiting);
-        if orders.is_empty() || account.thumbprint.is_none() {
-            return plan;
-        }
-        let proxies = view
-            .members()
-            .filter(|member| is_running_proxy(member, &view));
-        let demands: Vec<_> = proxies
-            .map(|one| table.demands.get(one.name.as_str()))
-            .collect();
-        for name in orders {
-            let responding = demands.iter().flatten().filter(|demand| {
-                demand.thumbprint == account.thumbprint && demand.names.contains(name)
-            });
-            let responding = responding.count();
-            if responding == 0 {
+        let mut usable = BTreeSet::new();
+        for (directory, is_needed) in is_needed {
+            let account = table.account(directory).value;
+            if account.needs_deactivation(key, now) {
+                plan.deactivations.push(directory.to_owned());
+            }
+            if !is_needed || self.is_paused(&account, now) {
                 continue;
             }
-            let since = match former.remove(name) {
-                Some((count, since)) if count >= responding => since,
-                _ => Instant::now(),
-            };
-            self.waiting.insert(name.clone(), (responding, since));
-            let wait = if responding == demands.len() {
-                RELOAD_WAIT
+            if account.needs_registration(settings, key) {
+                plan.registrations.insert(directory.to_owned());
             } else {
-                PROXY_WAIT
-            };
-            if since.elapsed() >= wait {
-                plan.names.push(name.clone());
+                usable.insert(directory);
+            }
+        }
+        let former = std::mem::take(&mut self.waiting);
+        for (name, directory, job) in jobs {
+            if usable.contains(directory)
+                && (job == Job::CheckRenewal
+                    || self.proxies_are_ready(name, former.get(name), table, &view))
+            {
+                plan.names.insert(name.clone(), directory.to_owned());
             }
         }
         plan
+    }
+
+    fn is_paused(&self, account: &AccountRecord, now: u64) -> bool {
+        account.failure.as_ref().is_some_and(|failure| {
+            let delay = if failure.proxy == self.proxy {
+                HEAD_START
+            } else {
+                0
+            };
+            now < failure.next_attempt + delay
+        })
+    }
+
+    /// Whether the order of a name has waited long enough for the proxies to respond to its
+    /// challenge. `former` is its last entry in `waiting`.
+    fn proxies_are_ready(
+        &mut self,
+        name: &String,
+        former: Option<&(usize, Instant)>,
+        table: &Table,
+        view: &View,
+    ) -> bool {
+        let thumbprint = table.thumbprint();
+        let mut running = 0;
+        let mut responding = 0;
+        for member in view.members().filter(|one| is_running_proxy(one, view)) {
+            running += 1;
+            if let Some(proxy) = table.proxies.get(member.name.as_str())
+                && proxy.demand.thumbprint.as_ref() == thumbprint
+                && proxy.demand.names.contains(name)
+            {
+                responding += 1;
+            }
+        }
+        if responding == 0 {
+            return false;
+        }
+        let since = match former {
+            Some(&(count, since)) if count >= responding => since,
+            _ => Instant::now(),
+        };
+        self.waiting.insert(name.clone(), (responding, since));
+        let wait = if responding == running {
+            RELOAD_WAIT
+        } else {
+            PROXY_WAIT
+        };
+        since.elapsed() >= wait
     }
 
     async fn work_under_lock(&mut self) -> Result<(), ClientError> {
@@ -192,7 +234,8 @@ impl Orderer {
     async fn round(&mut self, lock: Revision) -> Result<(), ClientError> {
         // A cache with this lock has all that the last holder has written.
         let current = self.tables.wait_for(|table| table.lock == Some(lock));
-        let Ok(Ok(table)) = timeout(LOCK_TTL, async { current.await.map(|one| one.clone()) }).await
+        let Ok(Ok(mut table)) =
+            timeout(LOCK_TTL, async { current.await.map(|one| one.clone()) }).await
         else {
             return Ok(());
         };
@@ -200,49 +243,39 @@ impl Orderer {
         for (key, revision) in &plan.obsolete {
             self.store.delete(key, *revision).await?;
         }
-        if plan.needs_ca()
-            && let Some(session) = self.open_session(&table).await?
-        {
-            self.run_jobs(&session, table.settings.revision).await?;
+        for directory in &plan.deactivations {
+            account::deactivate_former(&self.store, &mut table, directory, &self.proxy).await?;
         }
-        Ok(())
+        let settings = Arc::new(table.settings().clone());
+        let mut directories = plan.registrations;
+        directories.extend(plan.names.into_values());
+        let mut sessions = BTreeMap::new();
+        for directory in directories {
+            let opened = account::open(&self.store, &mut table, &directory, &self.proxy).await?;
+            if let Some((account, key)) = opened {
+                let session = Session {
+                    node: self.node.clone(),
+                    store: self.store.clone(),
+                    tables: self.tables.clone(),
+                    settings: Arc::clone(&settings),
+                    account,
+                    key,
+                    directory: directory.clone(),
+                    proxy: self.proxy.clone(),
+                };
+                sessions.insert(directory, session);
+            }
+        }
+        self.run_jobs(&sessions, table.settings.revision).await
     }
 
-    /// `None` if the CA has failed. The account's record then says so.
-    async fn open_session(&self, table: &Table) -> Result<Option<Session>, ClientError> {
-        let settings = table.settings();
-        let mut record = table.account();
-        let before = record.value.clone();
-        let account = match account::open(&self.store, settings, &mut record).await {
-            Ok(account) => {
-                record.value.failure = None;
-                Some(account)
-            }
-            Err(AttemptError::Store(error)) => return Err(error),
-            Err(AttemptError::Ca(fault)) => {
-                tracing::warn!(%fault, "cannot use the account at the CA");
-                let failure = Failure::after(before.failure.as_ref(), &fault, &self.proxy, now());
-                record.value.failure = Some(failure);
-                if fault.kind == FaultKind::UnknownAccount {
-                    record.value.url = None;
-                }
-                None
-            }
-        };
-        if record.value != before {
-            let key = account_key(&settings.directory);
-            self.store.update(&key, &mut record).await?;
-        }
-        Ok(account.map(|account| Session {
-            store: self.store.clone(),
-            account,
-            directory: settings.directory.clone(),
-            proxy: self.proxy.clone(),
-        }))
-    }
-
-    /// Runs until no job is due, or the settings no longer have this revision.
-    async fn run_jobs(&mut self, session: &Session, settings: Revision) -> Result<(), ClientError> {
+    /// Runs until no job of these sessions is due, or the settings no longer have this revision.
+    /// `sessions` are by directory.
+    async fn run_jobs(
+        &mut self,
+        sessions: &BTreeMap<String, Session>,
+        settings: Revision,
+    ) -> Result<(), ClientError> {
         let mut jobs = JoinSet::new();
         let mut running = BTreeSet::new();
         loop {
@@ -251,9 +284,14 @@ impl Orderer {
                 return Ok(());
             }
             let plan = self.plan(&table);
-            let next = plan.names.into_iter().find(|name| !running.contains(name));
+            // The names without a session wait for the next round.
+            let has_current_key = |one: &&Session| Some(&one.key) == table.shared_key();
+            let next = plan.names.into_iter().find_map(|(name, directory)| {
+                let session = sessions.get(&directory).filter(has_current_key)?;
+                (!running.contains(&name)).then_some((name, session))
+            });
             match next {
-                Some(name) if !plan.has_registration && running.len() < CONCURRENT_JOBS => {
+                Some((name, session)) if running.len() < CONCURRENT_JOBS => {
                     running.insert(name.clone());
                     let session = session.clone();
                     // Not supervised: this function passes its panic on.
@@ -288,28 +326,17 @@ async fn keep_lock(store: &Store, lock: Revision) -> ClientError {
     }
 }
 
-fn is_running_proxy(member: &MemberInfo, view: &View) -> bool {
-    member.performs("nginx") && view.is_reachable(member.node) && !view.has_failed(member.node)
-}
-
-/// Whether a host is a proxy, even if it is down.
-pub(crate) fn is_proxy(name: &str, view: &View) -> bool {
-    let name = NodeName::new(name).ok();
-    let host = name.and_then(|name| view.cluster_state.host_by_name(&name));
-    host.is_some_and(|host| host.performs("nginx"))
-}
-
 fn obsolete_keys(table: &Table, view: &View, now: u64) -> Vec<(String, Option<Revision>)> {
     let mut keys = Vec::new();
     for (name, record) in &table.names {
-        let is_demanded = || table.demands.values().any(|one| one.names.contains(name));
+        let is_demanded = || (table.proxies.values()).any(|one| one.demand.names.contains(name));
         if record.value.is_obsolete(now) && !is_demanded() {
             keys.push((name_key(name), Some(record.revision)));
         }
     }
     // A proxy that has just joined writes its key again.
     if view.cluster_state.is_full() {
-        let gone = table.demands.keys().filter(|proxy| !is_proxy(proxy, view));
+        let gone = table.proxies.keys().filter(|proxy| !is_proxy(proxy, view));
         keys.extend(gone.map(|proxy| (proxy_key(proxy), None)));
     }
     keys

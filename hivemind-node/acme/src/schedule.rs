@@ -5,21 +5,29 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use hivemind_sections::internal::IssuedCertificate;
+use hivemind_sections::internal::{IssuedCertificate, PrivateKey};
 
 use crate::fault::{Fault, FaultKind};
-use crate::records::{AccountRecord, Failure, NameRecord, OpenOrder, Settings};
+use crate::records::{
+    AccountRecord, Failure, NameRecord, OpenOrder, PendingDeactivation, Reach, Restarts,
+};
+use crate::settings::Settings;
 
 const MINUTE: u64 = 60;
 pub(crate) const HOUR: u64 = 60 * MINUTE;
-const DAY: u64 = 24 * HOUR;
+pub(crate) const DAY: u64 = 24 * HOUR;
 
-/// The pauses after refusals. The last one repeats. Let's Encrypt allows five failed validations
-/// of a name in an hour, and these leave one for `hivemind acme retry`.
+/// Let's Encrypt allows this many failed validations of a name in an hour.
+const REFUSALS_PER_HOUR: usize = 5;
+/// The pauses after refusals. The last one repeats. They leave one validation of the first hour for
+/// the probe, or for `hivemind acme retry`.
 const AFTER_REFUSAL: [u64; 6] = [15, 2 * MINUTE, 15 * MINUTE, HOUR, 2 * HOUR, 4 * HOUR];
 /// After this many refusals, about two weeks, each pause is a day. Let's Encrypt blocks a name after
 /// 1,152 failed validations in a row, and forgives one a day.
 const MAX_FREQUENT_REFUSALS: u32 = 90;
+/// The least time between the first two restarts of the pauses. Each further one is four times as
+/// long, so a probe that flaps for years causes about a dozen.
+const RESTART_SPACING: u64 = 15;
 /// The pauses after the CA was unavailable. These attempts continue the same order.
 const AFTER_OUTAGE: [u64; 7] = [5, 10, 20, 40, 2 * MINUTE, 5 * MINUTE, 15 * MINUTE];
 /// An order that is still open after this time is replaced.
@@ -38,17 +46,23 @@ impl Failure {
     pub(crate) fn after(former: Option<&Failure>, fault: &Fault, proxy: &str, now: u64) -> Self {
         let mut failure = former.cloned().unwrap_or_default();
         let pause = match fault.kind {
-            FaultKind::Refused => {
-                failure.outages = 0;
-                let pause = next_pause(&AFTER_REFUSAL, &mut failure.refusals);
-                if failure.refusals > MAX_FREQUENT_REFUSALS {
-                    DAY
-                } else {
-                    pause
+            FaultKind::NotValidated(reach) => {
+                // The name may have moved between the CA's request and the probe. So only the first
+                // refusal, whose pause is short, accepts an improvement as seen.
+                if failure.refusals == 0 || reach < failure.reach {
+                    failure.reach = reach;
                 }
+                failure.count_refusal(now)
+            }
+            FaultKind::Refused | FaultKind::Unauthorized => {
+                // No probe can show that such a cause is gone.
+                failure.reach = Reach::All;
+                failure.count_refusal(now)
             }
             FaultKind::Unavailable | FaultKind::UnknownAccount => {
-                next_pause(&AFTER_OUTAGE, &mut failure.outages)
+                let pause = nth_pause(&AFTER_OUTAGE, failure.outages);
+                failure.outages = failure.outages.saturating_add(1);
+                pause
             }
         };
         // `now` is rounded down, and the CA's time must have passed.
@@ -58,18 +72,75 @@ impl Failure {
         proxy.clone_into(&mut failure.proxy);
         failure
     }
+
+    /// Returns the pause.
+    fn count_refusal(&mut self, now: u64) -> u64 {
+        let step = self.refusals.saturating_sub(self.restarts.refusals);
+        self.refusals = self.refusals.saturating_add(1);
+        self.outages = 0;
+        self.refused_at.push(now);
+        if self.refused_at.len() > REFUSALS_PER_HOUR {
+            self.refused_at.remove(0);
+        }
+        if self.refusals > MAX_FREQUENT_REFUSALS && step as usize >= AFTER_REFUSAL.len() {
+            return DAY;
+        }
+        let pause = nth_pause(&AFTER_REFUSAL, step);
+        pause.max(self.end_of_hourly_limit().saturating_sub(now))
+    }
+
+    /// From when a further refusal stays within the hourly limit.
+    fn end_of_hourly_limit(&self) -> u64 {
+        if self.refused_at.len() < REFUSALS_PER_HOUR {
+            return 0;
+        }
+        self.refused_at[0] + HOUR + 1
+    }
+
+    /// Whether a better result of the probe would end the pause. It never ends one that the CA has
+    /// asked for.
+    pub(crate) fn awaits_probe(&self, now: u64) -> bool {
+        self.reach < Reach::All && self.refusals > 0 && self.outages == 0 && now < self.next_attempt
+    }
+
+    /// Lets the pauses begin anew if the probe reaches more than before. One attempt would not be
+    /// enough, because the CA's resolver may still have the former address. Returns whether it did.
+    pub(crate) fn restart(&mut self, reach: Reach, now: u64) -> bool {
+        if !self.awaits_probe(now) || reach <= self.reach || now < self.restarts.next {
+            return false;
+        }
+        let spacing = RESTART_SPACING.saturating_mul(4_u64.saturating_pow(self.restarts.count));
+        self.restarts = Restarts {
+            count: self.restarts.count + 1,
+            refusals: self.refusals,
+            next: now.saturating_add(spacing),
+        };
+        self.reach = reach;
+        self.next_attempt = self.next_attempt.min(now.max(self.end_of_hourly_limit()));
+        true
+    }
 }
 
-fn next_pause(pauses: &[u64], count: &mut u32) -> u64 {
-    let pause = pauses[(*count as usize).min(pauses.len() - 1)];
-    *count = count.saturating_add(1);
-    pause
+fn nth_pause(pauses: &[u64], step: u32) -> u64 {
+    pauses[(step as usize).min(pauses.len() - 1)]
 }
 
 impl AccountRecord {
-    /// Whether the CA lacks the account, or has another address for it.
-    pub(crate) fn needs_registration(&self, settings: &Settings) -> bool {
-        self.url.is_none() || self.email != settings.email
+    /// Whether the CA lacks an account with the shared `key`, or has another address for it.
+    pub(crate) fn needs_registration(&self, settings: &Settings, key: Option<&PrivateKey>) -> bool {
+        self.url.is_none() || self.key.as_ref() != key || self.email != settings.email
+    }
+
+    /// Whether an account with another key than the shared one is due to be deactivated.
+    pub(crate) fn needs_deactivation(&self, key: Option<&PrivateKey>, now: u64) -> bool {
+        let is_outdated = self.url.is_some() && key.is_some() && self.key.as_ref() != key;
+        is_outdated || self.retired.is_some() || self.still_active.iter().any(|one| one.is_due(now))
+    }
+}
+
+impl PendingDeactivation {
+    pub(crate) fn is_due(&self, now: u64) -> bool {
+        (self.failure.as_ref()).is_none_or(|failure| failure.next_attempt <= now)
     }
 }
 
@@ -162,8 +233,6 @@ fn sensible_renewal(issued: &IssuedCertificate, wanted: u64) -> u64 {
 mod tests {
     use std::time::Duration;
 
-    use hivemind_sections::internal::PrivateKey;
-
     use super::*;
 
     const CA: &str = "https://ca.test/dir";
@@ -215,6 +284,63 @@ mod tests {
             let now = failure.next_attempt;
             failure = Failure::after(Some(&failure), &Fault::refused("no"), "proxy1", now);
             assert!(u64::from(failure.refusals) < 1_152 + now / DAY);
+        }
+    }
+
+    /// The times of the failed validations of a name, if the probe has these results.
+    fn validations(duration: u64, probe: impl Fn(u64) -> Reach) -> Vec<u64> {
+        let mut failure = Failure::default();
+        let mut times = Vec::new();
+        let mut now = 0;
+        while now < duration {
+            failure.restart(probe(now), now);
+            if failure.next_attempt <= now {
+                let fault = Fault {
+                    kind: FaultKind::NotValidated(probe(now + 1)),
+                    ..Fault::refused("no")
+                };
+                failure = Failure::after(Some(&failure), &fault, "proxy1", now);
+                times.push(now);
+            }
+            now = (now + 1).max(failure.restarts.next.min(failure.next_attempt));
+        }
+        times
+    }
+
+    #[test]
+    fn only_a_probe_that_begins_to_pass_ends_a_pause() {
+        for reach in [Reach::None, Reach::Some, Reach::All] {
+            assert_eq!(validations(HOUR, |_| reach), [0, 15, 135, 1035]);
+        }
+        let from = |time| move |now| if now < time { Reach::None } else { Reach::All };
+        // The name moves between the second validation and its probe.
+        assert_eq!(validations(MINUTE, from(16)), [0, 15, 16, 31]);
+        let late = validations(DAY + HOUR, from(DAY));
+        assert!(late.ends_with(&[DAY, DAY + 15, DAY + 135, DAY + 1035]));
+    }
+
+    #[test]
+    fn a_flapping_probe_exceeds_no_limit() {
+        for period in [1, 7, 600, 7 * HOUR] {
+            let results = [Reach::None, Reach::All, Reach::Some];
+            let times = validations(3_000 * DAY, |now| results[(now / period % 3) as usize]);
+            assert!(times.windows(6).all(|six| six[5] - six[0] > HOUR));
+            for (count, time) in (1..).zip(times) {
+                assert!(count < 1_152 + time / DAY, "{period}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_probe_ends_no_pause_that_has_another_cause() {
+        let unreached = Fault {
+            kind: FaultKind::NotValidated(Reach::None),
+            ..Fault::refused("no")
+        };
+        let first = Failure::after(None, &unreached, "proxy1", START);
+        for fault in [Fault::refused("CAA"), Fault::unavailable("rate limit")] {
+            let mut failure = Failure::after(Some(&first), &fault, "proxy1", START);
+            assert!(!failure.restart(Reach::All, START));
         }
     }
 

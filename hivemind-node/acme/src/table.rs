@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use hivemind_client::{Record, Revision};
-use hivemind_sections::internal::CertificateDemand;
+use hivemind_sections::internal::PrivateKey;
 use imbl::OrdMap;
 use ring::digest::{SHA256, digest};
 use serde::de::DeserializeOwned;
 
-use crate::records::{AccountRecord, Failure, NameRecord, Settings};
+use crate::records::{AccountRecord, Failure, NameRecord, ProxyRecord};
+use crate::settings::Settings;
 
 pub(crate) const SETTINGS_KEY: &str = "settings";
 /// It has a TTL, and exists while a proxy works.
@@ -62,7 +63,7 @@ pub(crate) struct Table {
     /// By server name.
     pub(crate) names: OrdMap<String, Stored<NameRecord>>,
     /// By the name of the proxy.
-    pub(crate) demands: OrdMap<String, Arc<CertificateDemand>>,
+    pub(crate) proxies: OrdMap<String, Arc<ProxyRecord>>,
     /// The revision of the lock, while a proxy has it.
     pub(crate) lock: Option<Revision>,
 }
@@ -83,8 +84,8 @@ impl Table {
                 (ACCOUNTS, _) => set(&mut self.accounts, key, record, Stored::of(record)),
                 (NAMES, name) => set(&mut self.names, name, record, Stored::of(record)),
                 (PROXIES, proxy) => {
-                    let demand = Arc::new(Stored::of(record).value);
-                    set(&mut self.demands, proxy, record, demand);
+                    let value = Arc::new(Stored::of(record).value);
+                    set(&mut self.proxies, proxy, record, value);
                 }
                 // A later version may have further keys.
                 _ => {}
@@ -96,16 +97,62 @@ impl Table {
         &self.settings.value
     }
 
-    /// The account at the CA of the settings.
-    pub(crate) fn account(&self) -> Stored<AccountRecord> {
-        let key = account_key(&self.settings().directory);
-        self.accounts.get(&key).cloned().unwrap_or_default()
+    /// The account at the CA with this directory.
+    pub(crate) fn account(&self, directory: &str) -> Stored<AccountRecord> {
+        let account = self.accounts.get(&account_key(directory));
+        account.cloned().unwrap_or_default()
+    }
+
+    /// Notes a write of this node before the watcher does.
+    pub(crate) fn set_account(&mut self, directory: &str, record: Stored<AccountRecord>) {
+        self.accounts.insert(account_key(directory), record);
+    }
+
+    /// The key that all accounts should have.
+    pub(crate) fn shared_key(&self) -> Option<&PrivateKey> {
+        let main = account_key(&self.settings().main.directory);
+        self.accounts.get(&main)?.value.key.as_ref()
+    }
+
+    /// The thumbprint of that key, once a CA has an account with it.
+    pub(crate) fn thumbprint(&self) -> Option<&String> {
+        let key = self.shared_key();
+        let accounts = self.accounts.values().map(|account| &account.value);
+        accounts
+            .filter(|account| account.key.as_ref() == key)
+            .find_map(|account| account.thumbprint.as_ref())
+    }
+
+    /// Why a former account is still active.
+    pub(crate) fn deactivation_failure(&self) -> Option<&Failure> {
+        let cas = self.settings().cas();
+        cas.filter_map(|ca| self.accounts.get(&account_key(&ca.directory)))
+            .flat_map(|account| &account.value.still_active)
+            .find_map(|former| former.failure.as_ref())
+    }
+
+    /// What keeps a name from its next certificate: its own failure, or that of its CA's account.
+    pub(crate) fn failure_of<'a>(
+        &'a self,
+        name: &str,
+        record: &'a NameRecord,
+        now: u64,
+    ) -> Option<&'a Failure> {
+        let directory = self.settings().directory_for(name, record);
+        // For example, the operator has returned to the CA of the current certificate.
+        if record.renewal_at(directory) > now {
+            return None;
+        }
+        let account = self.accounts.get(&account_key(directory));
+        let of_account = account.and_then(|account| account.value.failure.as_ref());
+        let failures = record.failure.iter().chain(of_account);
+        failures.max_by_key(|failure| failure.next_attempt)
     }
 
     /// The server names that these proxies ask for.
     pub(crate) fn demanded_names(&self, counts: impl Fn(&str) -> bool) -> BTreeSet<&String> {
-        let demands = self.demands.iter().filter(|(proxy, _)| counts(proxy));
-        demands.flat_map(|(_, demand)| &demand.names).collect()
+        let proxies = self.proxies.iter().filter(|(proxy, _)| counts(proxy));
+        proxies.flat_map(|(_, one)| &one.demand.names).collect()
     }
 }
 
@@ -115,19 +162,4 @@ fn set<T: Clone>(map: &mut OrdMap<String, T>, key: &str, record: &Record, value:
     } else {
         map.insert(key.to_owned(), value);
     }
-}
-
-/// What keeps a name from its next certificate: its own failure, or the account's.
-pub(crate) fn failure_of<'a>(
-    record: &'a NameRecord,
-    account: &'a AccountRecord,
-    directory: &str,
-    now: u64,
-) -> Option<&'a Failure> {
-    // For example, the operator has returned to the CA of the current certificate.
-    if record.renewal_at(directory) > now {
-        return None;
-    }
-    let failures = record.failure.iter().chain(&account.failure);
-    failures.max_by_key(|failure| failure.next_attempt)
 }

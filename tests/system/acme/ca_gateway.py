@@ -44,6 +44,7 @@ class Request:
     payload: str
     time: float
     client_port: int
+    user_agent: str
     #: Sends it to Pebble.
     forward: Callable[[], Response]
 
@@ -53,14 +54,14 @@ class Request:
         return int(found[1])
 
 
-def problem(status: int, kind: str, **headers: str) -> Response:
-    body = json.dumps({"type": f"urn:ietf:params:acme:error:{kind}", "detail": "by the \x1b[31mtest"}).encode()
+def problem(status: int, kind: str, detail: str = "by the \x1b[31mtest", **headers: str) -> Response:
+    body = json.dumps({"type": f"urn:ietf:params:acme:error:{kind}", "detail": detail}).encode()
     return Response(status, body, {name.replace("_", "-"): value for name, value in headers.items()})
 
 
 class Gateway:
-    def __init__(self, cluster: HttpsCluster) -> None:
-        """It also enables automatic certificates through itself."""
+    def __init__(self, cluster: HttpsCluster, *options: str) -> None:
+        """It also enables automatic certificates through itself, with these further options."""
         self.requests: list[Request] = []
         self.respond: Callable[[Request], Response] = lambda request: request.forward()
         self._ca = cluster.ca
@@ -84,7 +85,7 @@ class Gateway:
         server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         cluster.callback(server.shutdown)
-        cluster.enable(*(option.replace(f":{PORT}/", f":{GATEWAY_PORT}/") for option in self._ca.enable_options()))
+        cluster.enable(*(option.replace(f":{PORT}/", f":{GATEWAY_PORT}/") for option in self._ca.enable_options()), *options)
 
     def seen(self, step: str, name: str) -> list[Request]:
         return [request for request in self.requests if (request.step, request.name) == (step, name)]
@@ -106,7 +107,8 @@ class Gateway:
                 self._names |= dict.fromkeys(paths, name)
             return response
 
-        request = Request(STEPS.get(start, start), name, payload, time.monotonic(), client.client_address[1], forward)
+        agent = client.headers.get("User-Agent", "")
+        request = Request(STEPS.get(start, start), name, payload, time.monotonic(), client.client_address[1], agent, forward)
         self.requests.append(request)
         response = self.respond(request)
         client.send_response_only(response.status)

@@ -3,43 +3,21 @@
 import json
 import re
 import shutil
-import ssl
-import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from ca_gateway import Gateway, problem
-from harness import CommandError, Node, run, send, until
+from harness import CommandError, Node, send, until
 from harness.acme import NEWEST_PEBBLE
-from harness.https_cluster import DOMAIN, NOWHERE, HttpsCluster, route
+from harness.https_cluster import CHALLENGES, DOMAIN, NOWHERE, HttpsCluster, route, under_requests
 from harness.nginx import DEBIAN_NGINX
 
 REPOSITORY = Path(__file__).parents[3]
 ALL_NGINX = [DEBIAN_NGINX, *(REPOSITORY / f"target/conda/envs/nginx-{age}/sbin/nginx" for age in ("oldest", "newest"))]
 WWW = f"www.{DOMAIN}"
 DAY = 86_400
-CHALLENGES = "/.well-known/acme-challenge/"
-
-
-def problems(cluster: HttpsCluster) -> dict[str, str]:
-    """The severity of each problem of the role, by its id."""
-    listed = json.loads(cluster.founder.hivemind("problems", "--json"))["causes"]
-    return {one["id"].removeprefix("role/nginx/"): one["severity"] for one in listed if one["id"].startswith("role/nginx/")}
-
-
-def create_own_certificate(cluster: HttpsCluster, file: str, name: str) -> ssl.SSLContext:
-    """Gives it to all proxies. Returns a context that trusts only this one."""
-    pem, key = (cluster.folder / f"{file}.{ending}" for ending in ("pem", "key"))
-    new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=own"]
-    run(*new, "-addext", f"subjectAltName=DNS:{name}", "-out", pem, "-keyout", key)
-    for proxy in cluster.proxies:
-        (proxy.nginx.folder / "certificates").mkdir(exist_ok=True)
-        for source in (pem, key):
-            shutil.copy(source, proxy.nginx.folder / "certificates")
-    return ssl.create_default_context(cafile=pem)
 
 
 @pytest.fixture(scope="class")
@@ -75,7 +53,7 @@ class TestOneCluster:
         shared.wait_for(*self.names, self.long_name)
         assert (shared.ca.accounts(), shared.ca.orders(), shared.ca.issued()) == (1, 4, 4)
         assert shared.proxies[0].plain(self.names[0]).status == 308
-        until(lambda: not problems(shared))
+        until(lambda: not shared.role_problems())
 
     def test_a_later_proxy_and_a_repeated_command_cause_no_order(self, shared: HttpsCluster) -> None:
         before = shared.wait_for(*self.names)
@@ -132,7 +110,7 @@ class TestOneCluster:
     def test_names_without_a_chance_get_advice_and_no_order(self, shared: HttpsCluster) -> None:
         advice = {f"*.{DOMAIN}": "list its names", "192.0.2.7": "use a DNS name", "example.com": "hivemind acme enable example.com"}
         shared.publish(*map(route, [*self.names, *advice]))
-        until(lambda: problems(shared) == {f"certificate/{name}": "warning" for name in advice})
+        until(lambda: shared.role_problems() == {f"certificate/{name}": "warning" for name in advice})
         for name, text in advice.items():
             assert text in shared.state_of(name)["error"]
             assert text in shared.founder.hivemind("routes", name.replace("*", "any"))
@@ -153,14 +131,14 @@ class TestOneCluster:
         shared.ca.point(WWW, shared.proxies[1].address)
         shared.founder.hivemind("acme", "retry", WWW)
         shared.wait_for(WWW)
-        until(lambda: not problems(shared))
+        until(lambda: not shared.role_problems())
 
     def test_a_rotation_replaces_the_account_and_each_certificate_under_requests(self, shared: HttpsCluster) -> None:
         def proof() -> bytes:
             return shared.proxies[0].plain(WWW, f"{CHALLENGES}token").read()
 
         before = {proof(), *shared.wait_for(WWW, *self.names)}
-        with under_requests(shared, WWW):
+        with under_requests(lambda: shared.serials(WWW)):
             shared.founder.hivemind("acme", "rotate")
             until(lambda: before.isdisjoint([proof(), *shared.wait_for(WWW, *self.names)]))
         assert "cannot deactivate" not in "".join(proxy.node.program.log.read_text() for proxy in shared.proxies)
@@ -171,7 +149,7 @@ class TestOneCluster:
             shared.founder.hivemind("acme", "disable")
         shared.founder.hivemind("acme", "disable", "--yes")
         shared.publish(route(WWW), route(f"new.{DOMAIN}"))
-        until(lambda: set(problems(shared)) == {f"certificate/{WWW}", f"certificate/new.{DOMAIN}"})
+        until(lambda: set(shared.role_problems()) == {f"certificate/{WWW}", f"certificate/new.{DOMAIN}"})
         assert (shared.wait_for(WWW), shared.ca.orders()) == before
         shared.enable()
         shared.wait_for(f"new.{DOMAIN}")
@@ -182,7 +160,7 @@ def test_a_site_stays_reachable_while_it_moves_and_a_new_one_is_never_plain() ->
     plain, own, new = (f"{name}.{DOMAIN}" for name in ("plain", "own", "new"))
     with HttpsCluster(ALL_NGINX[:1]) as cluster:
         [proxy] = cluster.proxies
-        trust_in_own = create_own_certificate(cluster, "mine", own)
+        trust_in_own = cluster.create_own_certificate("mine", own)
         cluster.publish(route(plain, None), route(own, "mine"))
         until(lambda: proxy.serial(own, trust_in_own))
         for name in (plain, own, new):
@@ -194,7 +172,7 @@ def test_a_site_stays_reachable_while_it_moves_and_a_new_one_is_never_plain() ->
             assert proxy.plain(plain).status == 200
             assert proxy.serial(own, trust_in_own)
             assert proxy.plain(new).status in (404, 503)
-            return len(problems(cluster)) == 3
+            return len(cluster.role_problems()) == 3
 
         assert any(assert_is_as_before() for _ in range(3_000))
         shutil.rmtree(proxy.nginx.folder / "certificates")
@@ -214,7 +192,7 @@ def test_a_site_stays_reachable_while_it_moves_and_a_new_one_is_never_plain() ->
 def test_an_own_certificate_named_auto_keeps_working() -> None:
     with HttpsCluster(ALL_NGINX[:1]) as cluster:
         [proxy] = cluster.proxies
-        trust_in_own = create_own_certificate(cluster, "auto", WWW)
+        trust_in_own = cluster.create_own_certificate("auto", WWW)
         cluster.publish(route(WWW))
         serial = until(lambda: proxy.serial(WWW, trust_in_own))
         cluster.enable()
@@ -235,31 +213,7 @@ def test_100_names_need_few_reloads_although_one_never_validates() -> None:
         cluster.wait_for(*good, seconds=180)
         assert cluster.ca.issued() == len(good)
         assert max(proxy.nginx.reloads() for proxy in cluster.proxies) <= 20
-        until(lambda: problems(cluster) == {f"certificate/{bad}": "warning"})
-
-
-@contextmanager
-def under_requests(cluster: HttpsCluster, name: str) -> Iterator[set[str]]:
-    """Yields the serial numbers that the requests have seen so far. None may fail."""
-    serials: set[str] = set()
-    errors: list[Exception] = []
-    has_ended = threading.Event()
-
-    def send_requests() -> None:
-        while not has_ended.wait(0.02):
-            try:
-                serials.update(proxy.serial(name, cluster.trust) for proxy in cluster.proxies)
-            except (OSError, AssertionError) as error:
-                errors.append(error)
-
-    thread = threading.Thread(target=send_requests)
-    thread.start()
-    try:
-        yield serials
-    finally:
-        has_ended.set()
-        thread.join()
-    assert not errors
+        until(lambda: cluster.role_problems() == {f"certificate/{bad}": "warning"})
 
 
 def test_no_request_fails_during_renewals() -> None:
@@ -268,7 +222,7 @@ def test_no_request_fails_during_renewals() -> None:
         cluster.publish(route(WWW))
         cluster.wait_for(WWW)
         [first_key] = [file.read_text() for file in cluster.proxies[0].nginx.folder.rglob("*.key")]
-        with under_requests(cluster, WWW) as serials:
+        with under_requests(lambda: cluster.serials(WWW)) as serials:
             until(lambda: len(serials) >= 3, 120)
         assert first_key not in [file.read_text() for file in cluster.proxies[0].nginx.folder.rglob("*.key")]
 
@@ -282,10 +236,10 @@ def test_a_failing_renewal_of_a_certificate_for_six_days_is_a_problem_two_days_b
         before = cluster.wait_for(WWW)
         gateway.respond = lambda request: problem(403, "caa") if request.step == "order" else request.forward()
         clock.set_seconds(4 * DAY)
-        until(lambda: problems(cluster) == {f"certificate/{WWW}": "warning"})
+        until(lambda: cluster.role_problems() == {f"certificate/{WWW}": "warning"})
         assert "CAA" in cluster.founder.hivemind("routes")
         clock.set_seconds(4 * DAY + DAY // 2)
-        until(lambda: problems(cluster) == {f"expiry/{WWW}": "critical"})
+        until(lambda: cluster.role_problems() == {f"expiry/{WWW}": "critical"})
         assert cluster.wait_for(WWW) == before
 
 

@@ -10,6 +10,7 @@ from harness.https_cluster import DOMAIN, NOWHERE, HttpsCluster, route
 
 WWW = f"www.{DOMAIN}"
 HOUR = 3_600
+LONG_DETAIL = f"too many certificates {'x' * 150}, retry after 2030-01-21 18:03:52 UTC: see https://ca.test/docs/rate-limits/#{'x' * 100}"
 
 
 def test_another_proxy_finishes_after_a_kill_at_each_step() -> None:
@@ -83,12 +84,13 @@ def test_faults_of_the_ca_cause_pauses_and_touch_no_other_name() -> None:
         return Response(response.status, body, response.headers)
 
     faults = {
-        "limited": ("order", lambda _: problem(429, "rateLimited", Retry_After="7200")),
+        "limited": ("order", lambda _: problem(429, "rateLimited", LONG_DETAIL, Retry_After="7200")),
         "overflow": ("order", lambda _: problem(503, "serverInternal", Retry_After="9" * 19)),
         "broken": ("finalize", lambda _: Response(500, b"<html>")),
         "nonces": ("order", lambda _: problem(400, "badNonce")),
         "garbage": ("authorization", lambda request: replace_body(request, b"\xff\x00{")),
         "no-chain": ("download", lambda request: replace_body(request, b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")),
+        "missing": ("download", lambda _: problem(404, "malformed")),
         "hanging": ("poll", hang),
     }
     names = {f"{label}.{DOMAIN}": fault for label, fault in faults.items()}
@@ -112,6 +114,7 @@ def test_faults_of_the_ca_cause_pauses_and_touch_no_other_name() -> None:
         assert "\x1b" not in cluster.founder.request("GET", "/api/v1/acme").replace("\\u001b", "\x1b")
 
         pauses = {label: cluster.state_of(f"{label}.{DOMAIN}")["next_attempt_ms"] / 1000 - time.time() for label in faults}
+        assert LONG_DETAIL in cluster.founder.hivemind("acme")
         assert round(pauses["limited"] / HOUR) == 2
         assert round(pauses["overflow"] / HOUR) == 7 * 24
         assert len(gateway.seen("order", f"limited.{DOMAIN}")) == 1

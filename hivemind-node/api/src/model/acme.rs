@@ -1,5 +1,7 @@
 //! Automatic certificates for the routes with `certificate = "auto"`.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
@@ -10,15 +12,25 @@ use super::actions::ActionOutcome;
 pub struct AcmeStatus {
     /// The allowed domains. Each includes the names below it. Without any, no CA is contacted.
     pub domains: Vec<String>,
-    /// The URL of the CA's directory. Missing without a domain.
+    /// The URL of the CA's directory, for the domains that `other_directories` lacks. Missing
+    /// without a domain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
-    /// The address that the CA gets.
+    /// The URL of the directory of each domain that has another CA.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub other_directories: BTreeMap<String, String>,
+    /// The domains that have a staging CA.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub staging_domains: Vec<String>,
+    /// The address that the CAs get.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// Why the proxies could not use the CA at their last attempt.
+    /// Why the proxies could not use a CA at their last attempt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account_error: Option<String>,
+    /// Why an account that a rotation has replaced is still active.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deactivation_error: Option<String>,
     /// The server names whose routes ask for an automatic certificate, sorted.
     pub names: Vec<AcmeName>,
     /// Whether a host has the role `nginx`. Only such hosts order certificates.
@@ -36,6 +48,9 @@ pub struct AcmeName {
     /// When its certificate expires. Missing before the first one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_ms: Option<u64>,
+    /// Whether that is from a staging CA, which no browser trusts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub staging: bool,
     /// When that is renewed. Missing if it will not be.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewal_ms: Option<u64>,
@@ -52,7 +67,7 @@ pub struct AcmeName {
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct AcmeEnableBody {
-    /// The domains to add, such as `example.org`.
+    /// The domains to add or change, such as `example.org`. The others keep their CA.
     #[serde(default)]
     pub domains: Vec<String>,
     /// Whether you agree to the CA's terms of service. If not, the error says where they are.
@@ -61,12 +76,17 @@ pub struct AcmeEnableBody {
     /// An address at which the CA can reach you. An empty one removes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub email: Option<String>,
-    /// The URL of the CA's directory. Default: Let's Encrypt.
+    /// The URL of the CA's directory. A new domain gets the cluster's first CA that is not staging,
+    /// or else Let's Encrypt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// The certificates to trust for that URL, in PEM format. Default: those of each proxy's system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory_ca: Option<String>,
+    /// Whether that CA is a staging one. Without `directory`, `true` chooses that of Let's Encrypt,
+    /// and `false` ends the use of a staging CA.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub staging: Option<bool>,
 }
 
 /// Ends the orders and renewals for domains.

@@ -1,5 +1,6 @@
 //! `hivemind acme`: automatic certificates for the routes with `certificate = "auto"`.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
@@ -8,8 +9,9 @@ use hivemind_api::model::{
     AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus,
 };
 use hivemind_api::text_table::table;
-use hivemind_core::wire::feature::V0_1_5;
+use hivemind_core::wire::feature::{V0_1_5, V0_2_0};
 use hivemind_sections::Url;
+use hivemind_sections::internal::is_known_staging_ca;
 
 use crate::connection::client::ApiClient;
 use crate::connection::features::require_named_feature;
@@ -25,7 +27,8 @@ const PATH: &str = "/api/v1/acme";
 pub enum AcmeSubcommand {
     /// Allow automatic certificates for domains, and for the names below them
     ///
-    /// Repeat it to add domains. The options that you leave out then stay as they are.
+    /// Repeat it to add domains. The options that you leave out then stay as they are, and the
+    /// domains that you leave out keep their CA.
     #[command(
         after_help = "Example:\n  hivemind acme enable example.org --agree-tos --email ops@example.org"
     )]
@@ -40,7 +43,7 @@ pub enum AcmeSubcommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Repeat failed orders now, for example after you have repaired DNS
+    /// Repeat failed orders now, for example after you have opened the firewall
     #[command(after_help = "Example:\n  hivemind acme retry www.example.org")]
     Retry {
         /// Server name. Default: all that have failed
@@ -63,12 +66,16 @@ pub struct EnableArgs {
     /// Address at which the CA can reach you
     #[arg(long, value_name = "ADDRESS")]
     email: Option<String>,
-    /// ACME directory of the CA. Default: Let's Encrypt
+    /// ACME directory of the CA for these domains. Default: the cluster's CA, or Let's Encrypt
     #[arg(long, value_name = "URL")]
     directory: Option<String>,
     /// Certificate to trust for that URL, if the CA is private
     #[arg(long, value_name = "FILE", requires = "directory")]
     directory_ca: Option<PathBuf>,
+    /// Try a staging CA: that of --directory, or of Let's Encrypt. Working sites stay as they are.
+    /// `false` ends the trial
+    #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    staging: Option<bool>,
 }
 
 pub(crate) async fn run(
@@ -109,6 +116,12 @@ async fn enable(client: &ApiClient, args: &EnableArgs, printer: &Printer) -> Res
     body.email.clone_from(&args.email);
     body.directory.clone_from(&args.directory);
     body.directory_ca = args.directory_ca.as_deref().map(read_ca).transpose()?;
+    body.staging = args.staging;
+    // A voter of version 0.1.5 would give the CA to all domains, and replace their certificates.
+    if is_unsafe_for_older_voters(client, args).await? {
+        let what = "a staging CA, or a CA for only some domains,";
+        require_named_feature(client, V0_2_0, what).await?;
+    }
     let change: AcmeChange = client.post(&format!("{PATH}/enable"), &body).await?;
     printer.result(&change, |change| describe_settings(&change.status))?;
     if let Some(warning) = &change.warning {
@@ -118,6 +131,19 @@ async fn enable(client: &ApiClient, args: &EnableArgs, printer: &Printer) -> Res
     }
     note_next_step(&change.status, printer);
     Ok(())
+}
+
+async fn is_unsafe_for_older_voters(
+    client: &ApiClient,
+    args: &EnableArgs,
+) -> Result<bool, CliError> {
+    let (Some(directory), None) = (&args.directory, args.staging) else {
+        return Ok(args.staging.is_some());
+    };
+    let status: AcmeStatus = client.get(PATH).await?;
+    let names_all = status.domains.iter().all(|one| args.domains.contains(one));
+    let is_change = status.directory.as_ref() != Some(directory);
+    Ok(is_change && (!names_all || is_known_staging_ca(directory)))
 }
 
 fn read_ca(file: &Path) -> Result<String, CliError> {
@@ -206,6 +232,11 @@ async fn rotate(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 fn note_next_step(status: &AcmeStatus, printer: &Printer) {
+    if let Some(domain) = status.staging_domains.first() {
+        printer.note(&format!(
+            "a site that has a trusted certificate or plain HTTP keeps it; to end the trial, run `hivemind acme enable {domain} --agree-tos --staging=false`"
+        ));
+    }
     if !status.own_certificate_on.is_empty() {
         printer.note(&format!(
             "routes use your own certificate named `auto` on {}; remove its files there to get automatic ones",
@@ -230,10 +261,27 @@ fn describe_settings(status: &AcmeStatus) -> String {
     let Some(directory) = &status.directory else {
         return "automatic certificates are off\n".to_owned();
     };
-    format!(
-        "automatic certificates for {} come from {directory}\n",
-        status.domains.join(", ")
-    )
+    let mut domains_by_source: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for domain in &status.domains {
+        let mut source = status
+            .other_directories
+            .get(domain)
+            .unwrap_or(directory)
+            .clone();
+        if status.staging_domains.contains(domain) {
+            source.push_str(", a staging CA");
+        }
+        domains_by_source.entry(source).or_default().push(domain);
+    }
+    let mut text = String::new();
+    for (source, domains) in domains_by_source {
+        let domains = domains.join(", ");
+        let _ = writeln!(
+            text,
+            "automatic certificates for {domains} come from {source}"
+        );
+    }
+    text
 }
 
 fn describe_names(status: &AcmeStatus) -> String {
@@ -265,8 +313,13 @@ fn describe_names(status: &AcmeStatus) -> String {
         .iter()
         .any(|name| name.next_attempt_ms.is_some())
     {
-        errors.push_str("after a repair, run `hivemind acme retry`\n");
+        errors.push_str(
+            "the proxies notice a repair of DNS; after another one, run `hivemind acme retry`\n",
+        );
     } else if let Some(error) = &status.account_error {
+        let _ = writeln!(errors, "{error}");
+    }
+    if let Some(error) = &status.deactivation_error {
         let _ = writeln!(errors, "{error}");
     }
     if !errors.is_empty() {
@@ -278,6 +331,7 @@ fn describe_names(status: &AcmeStatus) -> String {
 fn state(name: &AcmeName) -> &'static str {
     match (name.expires_ms, &name.error) {
         (Some(expiry), _) if expiry <= wall_time().0 => "expired",
+        (Some(_), _) if name.staging => "staging",
         (Some(_), None) => "valid",
         (Some(_), Some(_)) => "not renewed",
         (None, None) => "ordering",

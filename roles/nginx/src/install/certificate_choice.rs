@@ -3,9 +3,10 @@
 //! A route with `certificate = "auto"` gets the first of these:
 //!
 //! 1. the operator's certificate named `auto`, as before there were automatic ones;
-//! 2. the automatic certificate of its server name;
+//! 2. the automatic certificate of its server name, unless that is from a staging CA;
 //! 3. what it had [before](Protections): a certificate of the operator, or plain HTTP;
-//! 4. the status 503.
+//! 4. the certificate from a staging CA;
+//! 5. the status 503.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,13 +44,18 @@ pub(super) struct CertificateChoice {
     faults: BTreeMap<String, Symptom>,
     /// The operator's certificate of each server name that waits for an automatic one.
     kept_certificates: BTreeMap<String, String>,
+    /// Why a former account is still active.
+    deactivation_failure: Option<String>,
     has_own_auto: bool,
 }
 
 impl CertificateSources<'_> {
     /// `named` has the certificates that routes name, each with its server names.
     pub(super) fn choose(&self, named: BTreeMap<&str, BTreeSet<&str>>) -> CertificateChoice {
-        let mut choice = CertificateChoice::default();
+        let mut choice = CertificateChoice {
+            deactivation_failure: (self.automatic).and_then(|one| one.deactivation_failure.clone()),
+            ..CertificateChoice::default()
+        };
         for (name, sites) in named {
             if name == AUTOMATIC_CERTIFICATE && !self.certificates.has_files(name) {
                 self.choose_automatic(&sites, &mut choice);
@@ -92,44 +98,75 @@ impl CertificateSources<'_> {
         choice: &mut CertificateChoice,
     ) {
         let name = automatic_name(site);
-        let failure = automatic
-            .names
-            .get(site)
-            .and_then(|one| one.failure.clone());
-        let cause = why_not_ordered(site, &automatic.domains).or(failure);
-        let mut found = self.certificates.find(&name);
-        if found.files.is_ok() {
-            let fault = renewal_fault(site, &found, cause);
-            choice
-                .faults
-                .extend(fault.map(|one| (site.to_owned(), one)));
-            choice.add_files(name, found);
-            return;
-        }
-        // The CA has issued one, but this proxy cannot use it.
-        let unusable = found.files.clone().err();
-        let is_issued = automatic
-            .names
-            .get(site)
-            .is_some_and(|one| one.issued.is_some());
-        let cause = if is_issued { unusable } else { cause };
+        let state = automatic.names.get(site).cloned().unwrap_or_default();
+        let cause = why_not_ordered(site, &automatic.domains).or(state.failure);
+        let former = self.former.own_certificates.get(site);
+        let own = || Some(self.certificates.find(former?)).filter(|own| own.files.is_ok());
+        let cause = if state.is_staging && (self.was_plain(site) || own().is_some()) {
+            let cause = cause.unwrap_or_else(|| how_to_leave_staging(site, automatic));
+            Some(format!(
+                "the staging CA has issued one, but visitors would not trust it; {cause}"
+            ))
+        } else {
+            let found = self.certificates.find(&name);
+            if let Err(unusable) = found.files {
+                // If the CA has issued one, this proxy cannot use it.
+                state.issued.map(|_| unusable).or(cause)
+            } else {
+                let fault = if state.is_staging {
+                    Some(staging_fault(site, automatic, cause))
+                } else {
+                    renewal_fault(site, &found, cause)
+                };
+                choice
+                    .faults
+                    .extend(fault.map(|one| (site.to_owned(), one)));
+                choice.add_files(name, found);
+                return;
+            }
+        };
         let reason = format!(
             "`{site}` has no automatic certificate: {}",
             cause.as_deref().unwrap_or("it is being ordered")
         );
-        if cause.is_some() {
-            let fault = of_all_proxies(&format!("certificate/{site}"), reason.clone());
-            choice.faults.insert(site.to_owned(), fault);
-        }
-        if let Some(own) = choice.keep_former_certificate(site, self.former) {
-            found = self.certificates.find(own);
-        }
-        found.files = found.files.or(Err(reason));
-        choice.add_files(name, found);
+        choice.keep_former_certificate(site, self.former);
+        let own = own();
+        let fault = match &own {
+            Some(own) if own.near_end.is_some() => renewal_fault(site, own, cause),
+            _ => cause.map(|_| of_all_proxies(&format!("certificate/{site}"), reason.clone())),
+        };
+        choice
+            .faults
+            .extend(fault.map(|one| (site.to_owned(), one)));
+        choice.add_files(name, own.unwrap_or_else(|| FoundCertificate::none(reason)));
+    }
+
+    /// Whether a route of a server name has plain HTTP so far.
+    fn was_plain(&self, site: &str) -> bool {
+        let prefix = format!("{site}/");
+        let mut routes = self.former.plain_routes.range(prefix.clone()..);
+        routes.next().is_some_and(|one| one.starts_with(&prefix))
     }
 }
 
-/// The problem of an automatic certificate that is in use. `cause` says why it is not renewed.
+/// The problem of a certificate from a staging CA that is in use. `cause` says why no other follows.
+fn staging_fault(site: &str, automatic: &AutomaticCertificates, cause: Option<String>) -> Symptom {
+    let cause = cause.unwrap_or_else(|| how_to_leave_staging(site, automatic));
+    let message = format!(
+        "the certificate of `{site}` is from a staging CA, so visitors do not trust it; {cause}"
+    );
+    of_all_proxies(&format!("certificate/{site}"), message)
+}
+
+fn how_to_leave_staging(site: &str, automatic: &AutomaticCertificates) -> String {
+    let parents = site.match_indices('.').map(|(dot, _)| &site[dot + 1..]);
+    let mut domains = std::iter::once(site).chain(parents);
+    let domain = domains.find(|domain| automatic.domains.contains(*domain));
+    let domain = domain.unwrap_or(site);
+    format!("run `hivemind acme enable {domain} --agree-tos --staging=false`")
+}
+
+/// The problem of a certificate that a route with `auto` uses. `cause` says why it is not renewed.
 fn renewal_fault(site: &str, found: &FoundCertificate, cause: Option<String>) -> Option<Symptom> {
     let cause = cause.or_else(|| found.problem.clone());
     if let Some(end) = &found.near_end {
@@ -168,14 +205,10 @@ impl CertificateChoice {
         self.files.insert(name, found.files);
     }
 
-    fn keep_former_certificate<'a>(
-        &mut self,
-        site: &str,
-        former: &'a Protections,
-    ) -> Option<&'a String> {
-        let own = former.own_certificates.get(site)?;
-        self.kept_certificates.insert(site.to_owned(), own.clone());
-        Some(own)
+    fn keep_former_certificate(&mut self, site: &str, former: &Protections) {
+        if let Some(own) = former.own_certificates.get(site) {
+            self.kept_certificates.insert(site.to_owned(), own.clone());
+        }
     }
 
     /// When the first certificate expires, in seconds since 1970.
@@ -187,6 +220,9 @@ impl CertificateChoice {
     /// responds to challenges.
     pub(super) fn report(mut self, thumbprint: Option<String>, findings: &mut Findings) {
         findings.problems.splice(..0, self.problems);
+        if let Some(failure) = self.deactivation_failure {
+            findings.add(of_all_proxies("account", failure));
+        }
         if self.has_own_auto {
             findings.automatic_names.clear();
         }

@@ -51,6 +51,16 @@ pub(crate) struct FoundCertificate {
 }
 
 impl FoundCertificate {
+    /// There are no files, for this reason.
+    pub(crate) fn none(reason: String) -> Self {
+        FoundCertificate {
+            files: Err(reason),
+            problem: None,
+            expiry: None,
+            near_end: None,
+        }
+    }
+
     fn of(files: Certificate, validity: Validity) -> Self {
         FoundCertificate {
             files: Ok(files),
@@ -121,12 +131,7 @@ impl Certificates {
             Err(reason) => (reason, repair),
         };
         let Some((last, validity)) = self.last_valid(name) else {
-            return FoundCertificate {
-                files: Err(reason),
-                problem: None,
-                expiry: None,
-                near_end: None,
-            };
+            return FoundCertificate::none(reason);
         };
         let problem = format!(
             "{reason}; nginx uses the last valid copy, which is valid until {}; {advice}",

@@ -64,7 +64,8 @@ async fn show(request: &RequestContext) -> Result<Response, ApiError> {
 async fn enable(request: &RequestContext) -> Result<Response, ApiError> {
     let body: AcmeEnableBody = request.body()?;
     let mut administration = begin(request).await?;
-    let warning = administration.enable(&body).await?;
+    let view = request.view()?;
+    let warning = administration.enable(&body, &view).await?;
     respond(request, &administration, warning)
 }
 
