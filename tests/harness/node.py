@@ -97,7 +97,10 @@ class Node:
         return [*self.prefix, self.programs / "hivemind-node", "--config", self.config]
 
     def start(self) -> None:
-        command = self.clock.command(self.command()) if self.clock else self.command()
+        command = self.command()
+        if self.clock:
+            # The clock must be the last step before the daemon.
+            command = [*self.prefix, *self.clock.command(command[len(self.prefix) :])]
         with self.entered():
             program = self._sandbox.spawn(self.name, *command)
         if self.clock:
