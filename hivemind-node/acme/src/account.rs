@@ -1,6 +1,6 @@
 //! Opens the cluster's accounts at the CAs, and deactivates the former ones.
 //!
-//! All accounts share the key of that at the main CA. A new key there outdates the others too. The
+//! All accounts share the key of the main CA's account. A new key there outdates the others too. The
 //! functions that get the table write their results to the store and to that cache.
 
 use hivemind_client::ClientError;

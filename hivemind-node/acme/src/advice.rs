@@ -97,7 +97,7 @@ fn about_obstacle(address: IpAddr, obstacle: &Obstacle, proxies: &[KnownProxy]) 
             // The token differs in each probe.
             let url = quoted(url.split("hivemind-probe-").next().unwrap_or(url));
             format!(
-                "the server at {address} redirects the challenge to {url}, where it fails; {PASS_ON} without a redirect"
+                "the server at {address} redirects the challenge to {url}, which lacks it; {PASS_ON} without a redirect"
             )
         }
         (Obstacle::RedirectLoop, _) => {

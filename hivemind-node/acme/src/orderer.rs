@@ -121,7 +121,7 @@ impl Orderer {
             return plan;
         }
         let key = table.shared_key();
-        // Whether each CA has jobs: those of the domains, and those that renew their certificates.
+        // A CA needs an account if a domain has it, or if it still renews a certificate.
         let mut is_needed: BTreeMap<&str, bool> = BTreeMap::new();
         for ca in settings.cas() {
             is_needed.insert(&ca.directory, settings.is_in_use(&ca.directory));

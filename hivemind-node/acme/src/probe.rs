@@ -36,7 +36,7 @@ pub(crate) struct Probe(pub(crate) BTreeMap<IpAddr, Result<(), Obstacle>>);
 /// Why a request did not get the response to the challenge.
 #[derive(Clone, Debug)]
 pub(crate) enum Obstacle {
-    /// There is no response, for this reason.
+    /// The request has failed, for this reason.
     Silent(String),
     /// The response is another one. `server` is its header `Server`.
     Response {

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub(crate) struct AccountRecord {
     /// PKCS #8 in base64. It is stored before the CA sees it, so a retry finds the same account.
-    /// All accounts have the key of that at the main CA, because nginx has only one thumbprint.
+    /// All accounts share the main account's key, because nginx has only one thumbprint.
     pub(crate) key: Option<PrivateKey>,
     /// `None` until the CA has the account.
     pub(crate) url: Option<String>,

@@ -81,7 +81,7 @@ impl Settings {
             .find(|domain| self.domains.contains(*domain))
     }
 
-    /// The directory of the domain that includes a name, or else that of the main CA.
+    /// The directory of the domain that includes a name, or else the main CA's.
     pub(crate) fn directory_of(&self, name: &str) -> &str {
         let own = self
             .domain_of(name)

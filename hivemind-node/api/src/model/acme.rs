@@ -83,7 +83,7 @@ pub struct AcmeEnableBody {
     /// The certificates to trust for that URL, in PEM format. Default: those of each proxy's system.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory_ca: Option<String>,
-    /// Whether that CA is a staging one. Without `directory`, `true` chooses that of Let's Encrypt,
+    /// Whether that CA is a staging one. Without `directory`, `true` chooses Let's Encrypt's,
     /// and `false` ends the use of a staging CA.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staging: Option<bool>,

@@ -72,8 +72,8 @@ pub struct EnableArgs {
     /// Certificate to trust for that URL, if the CA is private
     #[arg(long, value_name = "FILE", requires = "directory")]
     directory_ca: Option<PathBuf>,
-    /// Try a staging CA: that of --directory, or of Let's Encrypt. Working sites stay as they are.
-    /// `false` ends the trial
+    /// Use Let's Encrypt's staging CA, or mark --directory as one. Working sites stay as they are.
+    /// `false` returns to the trusted CA
     #[arg(long, value_name = "true|false", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     staging: Option<bool>,
 }
