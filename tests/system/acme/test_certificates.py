@@ -41,7 +41,7 @@ class TestOneCluster:
             shared.enable(*shared.ca.enable_options()[1:])
         assert shared.founder.api("acme")["domains"] == []
         assert shared.ca.accounts() == 0
-        assert shared.proxies[0].plain(self.names[0], f"{CHALLENGES}token").status == 404
+        assert shared.proxies[0].plain(self.names[0], f"{CHALLENGES}token").status == 503
 
     def test_each_name_has_one_order_whichever_proxy_gets_its_challenge(self, shared: HttpsCluster) -> None:
         for name, proxy in zip(self.names, shared.proxies, strict=True):
@@ -81,8 +81,9 @@ class TestOneCluster:
             response = proxy.plain(self.names[0], f"{CHALLENGES}a-B_1")
             assert re.fullmatch(rb"a-B_1\.[\w-]{43}", response.read())
             assert response.getheader("Content-Type") == "text/plain"
+            # The route gets all else.
             for token in ["", "%3Cscript%3E", "a.html", "a/b", "a%0Ab"]:
-                assert proxy.plain(self.names[0], CHALLENGES + token).status == 404, token
+                assert proxy.plain(self.names[0], CHALLENGES + token).status == 308, token
             file = proxy.node.folder / f"webroot{CHALLENGES}certbot"
             file.parent.mkdir(parents=True)
             file.write_text("its own proof")

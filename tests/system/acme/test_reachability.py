@@ -21,7 +21,8 @@ def tls_directives(cluster: HttpsCluster, file: str) -> str:
 def test_no_request_fails_during_a_renewal_behind_a_cdn_in_either_mode() -> None:
     strict, flexible = names = (f"strict.{DOMAIN}", f"flexible.{DOMAIN}")
     settings = {"nginx.trusted_proxies": ELSEWHERE}
-    with HttpsCluster([DEBIAN_NGINX], has_clocks=True, settings=settings, environment={"PEBBLE_AUTHZREUSE": "0"}) as cluster:
+    validating_again = {"PEBBLE_AUTHZREUSE": "0"}
+    with HttpsCluster([DEBIAN_NGINX], lifetime=6 * DAY, has_clocks=True, settings=settings, environment=validating_again) as cluster:
         [proxy] = cluster.proxies
         cluster.enable()
         cluster.publish(*map(route, names))
@@ -54,7 +55,7 @@ def test_no_request_fails_during_a_renewal_behind_a_cdn_in_either_mode() -> None
         assert proxy.node.clock
         with under_requests(lambda: {visit(ELSEWHERE, name, trust_in_cdn) for name in names}) as seen:
             until(lambda: seen)
-            proxy.node.clock.set_seconds(61 * DAY)
+            proxy.node.clock.set_seconds(4 * DAY)
             until(lambda: set(before).isdisjoint(cluster.wait_for(*names)))
         challenges = [line for line in (cluster.folder / "cdn-requests").read_text().splitlines() if CHALLENGES in line]
         assert {line.split()[8] for line in challenges} == {"301", "200"}
