@@ -32,7 +32,7 @@ pub(crate) enum Action {
     Guard,
     /// Ends the drain of instances that the command has not changed.
     Undrain,
-    /// A read that looks behind redirects to HTTPS, even for instances in rotation.
+    /// A read for the verdict on a release.
     Verify,
     /// A read that keeps the checks of a resumed release running often.
     Watch,

@@ -247,7 +247,7 @@ impl<'a> Publisher<'a> {
             }
             let mut response = self.services.handle(&request, self.watch).await;
             if let Ok(response) = &mut response {
-                if request.verifies_redirects {
+                if request.includes_hints {
                     self.listeners.add_hints(&mut response.services);
                 } else if !request.changes.is_empty() && !request.dry_run {
                     // The response to a change has only the instances whose checks start afresh.

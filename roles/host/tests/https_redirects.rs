@@ -1,12 +1,9 @@
-//! A rollout looks behind a redirect to HTTPS, and regular checks do not.
+//! A check looks behind a redirect to HTTPS.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_host::role::ClusterFacts;
-use hivemind_sections::catalog::{Change, ChangeRequest, RolloutStage, Target};
+use hivemind_sections::catalog::{Change, ChangeRequest, Target};
 use hivemind_sections::{Health, HealthStatus};
-use hivemind_types::wire::run::RunId;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -46,11 +43,13 @@ async fn serve(listener: TcpListener, site: String, status: watch::Receiver<&str
 }
 
 /// The first result that is not pending.
-async fn result(host: &Host, verifies_redirects: bool) -> HealthStatus {
-    let mut read = ChangeRequest::default();
-    read.verifies_redirects = verifies_redirects;
+async fn result(host: &Host) -> HealthStatus {
     loop {
-        let response = host.registry.change(read.clone()).await.expect("a read");
+        let response = host
+            .registry
+            .change(ChangeRequest::default())
+            .await
+            .expect("a read");
         let entry = &response.services.entries[0];
         if !entry.awaits_check {
             return Health::worst(entry.checks.values())
@@ -75,7 +74,7 @@ enum NameIn {
     CheckHeaders,
 }
 
-async fn deploy_releases(drains_host: bool, name_in: NameIn) {
+async fn deploy_releases(name_in: NameIn) {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let address = listener.local_addr().expect("it is bound");
     let (site, settings) = match name_in {
@@ -98,34 +97,10 @@ async fn deploy_releases(drains_host: bool, name_in: NameIn) {
     let (release, status) = watch::channel("500 X");
     tokio::spawn(serve(listener, site, status));
     let root = folder(&[("web.toml", &file)]);
-    let mut host = Host::start(root.path()).await;
+    let host = Host::start(root.path()).await;
     let recheck = Change::Recheck(Target::Named("web".parse().expect("a name")));
-    change(&host, recheck.clone()).await;
-    assert_eq!(
-        result(&host, true).await,
-        HealthStatus::Passing,
-        "it is in rotation"
-    );
-    if drains_host {
-        let facts = ClusterFacts {
-            is_drained: true,
-            ..ClusterFacts::default()
-        };
-        host.role
-            .apply(Arc::new(Some(facts)))
-            .await
-            .expect("inotify works");
-    } else {
-        change(
-            &host,
-            Change::Rollout("web".to_owned(), RolloutStage::Running(RunId(1))),
-        )
-        .await;
-    }
-    while result(&host, true).await != HealthStatus::Failing {
-        sleep(Duration::from_millis(10)).await;
-    }
     for (status, expected) in [
+        ("500 X", HealthStatus::Failing),
         ("200 X", HealthStatus::Passing),
         ("not HTTP", HealthStatus::Failing),
         ("403 X", HealthStatus::Passing),
@@ -137,28 +112,22 @@ async fn deploy_releases(drains_host: bool, name_in: NameIn) {
     ] {
         release.send_replace(status);
         change(&host, recheck.clone()).await;
-        assert_eq!(result(&host, true).await, expected, "{status}");
-        assert_eq!(
-            result(&host, false).await,
-            HealthStatus::Passing,
-            "{status}"
-        );
+        assert_eq!(result(&host).await, expected, "{status}");
     }
     // A release that has warmed up needs no recheck.
     release.send_replace("200 X");
-    while result(&host, true).await != HealthStatus::Passing {
+    while result(&host).await != HealthStatus::Passing {
         sleep(Duration::from_millis(10)).await;
     }
 }
 
 #[tokio::test]
-async fn only_a_rollout_sees_a_server_error_behind_a_redirect() {
+async fn a_check_sees_a_server_error_behind_a_redirect() {
     let all = async {
         tokio::join!(
-            deploy_releases(false, NameIn::Redirect),
-            deploy_releases(true, NameIn::Redirect),
-            deploy_releases(false, NameIn::Route),
-            deploy_releases(false, NameIn::CheckHeaders),
+            deploy_releases(NameIn::Redirect),
+            deploy_releases(NameIn::Route),
+            deploy_releases(NameIn::CheckHeaders),
         )
     };
     timeout(Duration::from_secs(60), all)

@@ -17,7 +17,7 @@ from ..works import DNS_SERVER_TIMEOUT, at_address
 from .application import LOADING, SLOW, WARM_UP
 from .cluster import RUN_LIMIT, Machines
 from .files import SHUTDOWN_STAMP
-from .layout import APPLICATIONS, BLOG, NAMES, PRIMARY, README, SHOP, WEB
+from .layout import APPLICATIONS, BLOG, NAMES, PRIMARY, README, WEB
 from .rollouts import on
 
 #: The seconds between two looks at a state that may be brief.
@@ -40,11 +40,6 @@ BOOT_HOOK = "/lib/systemd/system-shutdown/record"
 INCOMPLETE = 4
 
 
-def unchecked_warm_up(costs: Costs, host: Host) -> contextlib.AbstractContextManager[None]:
-    """Outside a rollout, a redirect passes the health check, as the manual says. So `shop` gets clients before it is ready."""
-    return costs.meanwhile(Loss.REQUESTS, [Instance(SHOP, host, SHOP.port)])
-
-
 @contextlib.contextmanager
 def without_power(cluster: Machines, costs: Costs, host: Host) -> Iterator[None]:
     machine = cluster.machines[host.name]
@@ -61,8 +56,7 @@ def without_power(cluster: Machines, costs: Costs, host: Host) -> Iterator[None]
         reloads = cluster.reloads()[host.name]
         # nginx starts with its configuration from before the power loss. If that is still right, no reload follows.
         with costs.stale_proxy(host):
-            with unchecked_warm_up(costs, host):
-                machine.power_on()
+            machine.power_on()
             costs.connections_of(host, time.monotonic() - start)
             with contextlib.suppress(TimeoutError):
                 until(lambda: cluster.reloads()[host.name] > reloads, FIRST_RELOAD)
@@ -199,8 +193,7 @@ class Drain(MachineEvent):
         cluster.hivemind("drain", name, "--reason", "maintenance", "--wait").expect()
         # A drain does not wait for requests in progress.
         self.last()
-        with unchecked_warm_up(costs, self.host):
-            cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
+        cluster.machines[name].sh("systemctl restart " + " ".join(service.name for service in APPLICATIONS))
         cluster.hivemind("resume", name).expect()
 
 

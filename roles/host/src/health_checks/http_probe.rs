@@ -1,4 +1,7 @@
 //! The connections and requests of health checks.
+//!
+//! An application that forces HTTPS redirects a check before its health page runs, so a broken
+//! instance would pass. Such a check repeats its request as nginx would send it.
 
 use std::error::Error;
 use std::io::{self, ErrorKind};
@@ -25,22 +28,19 @@ pub(crate) struct HttpProbe {
     /// `None` before the first request, and after a failed TLS handshake: the certificates that the
     /// system trusts may have changed.
     sender: Option<HttpSender>,
-    /// The first redirect to HTTPS in the last run.
-    pub(super) https_redirect: Option<HttpsRedirect>,
 }
 
 /// A request that the server of a check has redirected to HTTPS.
-#[derive(Clone)]
-pub(super) struct HttpsRedirect {
-    request: Box<Step>,
+struct HttpsRedirect {
+    request: Step,
     target: CheckUrl,
 }
 
 impl HttpsRedirect {
     /// The header `Host` of a client that has followed the redirect. `server_name` is from a route
     /// of the service.
-    pub(super) fn site(&self, server_name: Option<&str>) -> String {
-        let Step { url, headers, .. } = &*self.request;
+    fn site(&self, server_name: Option<&str>) -> String {
+        let Step { url, headers, .. } = &self.request;
         // Another path may be the login page of another site.
         let has_same_path = self.target.path == url.path;
         // Most applications only repeat the header of the request.
@@ -167,14 +167,21 @@ impl Response {
 }
 
 impl HttpProbe {
-    /// Runs the check once. The error says why it fails.
-    pub(crate) async fn run(&mut self, probe: &UrlProbe) -> Result<(HealthStatus, String), String> {
+    /// Runs the check once. The error says why it fails. `server_name` finds the name in a route of
+    /// the service.
+    pub(crate) async fn run(
+        &mut self,
+        probe: &UrlProbe,
+        server_name: impl Fn() -> Option<String>,
+    ) -> Result<(HealthStatus, String), String> {
         let url = CheckUrl::parse(&probe.url).ok_or("the URL is not valid")?;
         let first_step = |url| Step::first(url, probe).ok_or("the method or a header is not valid");
         match url.scheme {
             Scheme::Tcp => drop(connect(&url.address).await?),
             Scheme::Grpc | Scheme::Grpcs => self.run_grpc(first_step(url)?, probe).await?,
-            Scheme::Http | Scheme::Https => return self.run_http(first_step(url)?, probe).await,
+            Scheme::Http | Scheme::Https => {
+                return self.run_http(first_step(url)?, probe, server_name).await;
+            }
         }
         Ok((HealthStatus::Passing, String::new()))
     }
@@ -202,9 +209,9 @@ impl HttpProbe {
         &mut self,
         mut step: Step,
         probe: &UrlProbe,
+        server_name: impl Fn() -> Option<String>,
     ) -> Result<(HealthStatus, String), String> {
         let first = step.url.clone();
-        self.https_redirect = None;
         for _ in 0..MAX_REQUESTS {
             let url = &step.url;
             let stream = connect(&url.address).await?;
@@ -216,11 +223,26 @@ impl HttpProbe {
             if let Some(target) = &target
                 && target.scheme == Scheme::Https
                 && url.address == first.address
+                && probe.redirects != Redirects::Fail
             {
-                self.https_redirect.get_or_insert_with(|| HttpsRedirect {
-                    request: Box::new(step.clone()),
+                let redirect = HttpsRedirect {
+                    request: step.clone(),
                     target: target.clone(),
-                });
+                };
+                let site = redirect.site(server_name().as_deref());
+                let explain =
+                    |error| format!("with `Host: {site}` and `X-Forwarded-Proto: https`, {error}");
+                let proxied = self.run_as_proxy(redirect.request, &site, probe).await;
+                let has_text = proxied
+                    .map_err(|error| explain(error.to_string()))?
+                    .has_text;
+                if probe.redirects == Redirects::Pass {
+                    let response = Response {
+                        has_text,
+                        ..response
+                    };
+                    return response.judge(url, probe).map_err(explain);
+                }
             }
             if probe.redirects != Redirects::Follow || !response.is_redirect() {
                 return response.judge(url, probe);
@@ -236,14 +258,13 @@ impl HttpProbe {
 
     /// Repeats a redirected request at the same address, with the headers that nginx sets for a
     /// client of HTTPS. Fails only if that client would get a server error.
-    pub(super) async fn run_as_proxy(
+    async fn run_as_proxy(
         &mut self,
-        redirect: HttpsRedirect,
+        mut step: Step,
         site: &str,
         probe: &UrlProbe,
-    ) -> Result<(), Box<dyn Error + Send + Sync>> {
+    ) -> Result<Response, Box<dyn Error + Send + Sync>> {
         let site: HeaderValue = site.parse()?;
-        let mut step = *redirect.request;
         // The new header `Host` must not change which certificate is expected.
         step.server_name = step.tls_host().map(str::to_owned);
         step.headers.insert(HOST, site.clone());
@@ -266,15 +287,15 @@ impl HttpProbe {
             }
             // The health page may be one more redirect away, for example at `/up/`.
             let Some(CheckUrl { address, path, .. }) = response.target(&url) else {
-                break;
+                return Ok(response);
             };
             let is_same_site = address == url.address || site == without_https_port(&address);
             if !is_same_site || path == url.path {
-                break;
+                return Ok(response);
             }
             step.follow(response.status, CheckUrl { path, ..url });
         }
-        Ok(())
+        Err(format!("{} redirects {MAX_REQUESTS} times in a row", step.url).into())
     }
 
     async fn send(
@@ -373,7 +394,7 @@ mod tests {
         tokio::spawn(async move { answer(listener.accept().await.unwrap().0, &text).await });
         let mut target = UrlProbe::new(format!("http://{address}/health"));
         target.body = body.map(str::to_owned);
-        HttpProbe::default().run(&target).await
+        HttpProbe::default().run(&target, || None).await
     }
 
     #[tokio::test]
@@ -442,10 +463,10 @@ mod tests {
             }
         });
         let mut target = UrlProbe::new(format!("https://{address}/health"));
-        let refused = HttpProbe::default().run(&target).await;
+        let refused = HttpProbe::default().run(&target, || None).await;
         target.accepts_any_certificate = true;
         assert_eq!(
-            HttpProbe::default().run(&target).await,
+            HttpProbe::default().run(&target, || None).await,
             Ok((HealthStatus::Passing, String::new()))
         );
         assert!(

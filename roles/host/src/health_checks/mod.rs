@@ -10,7 +10,6 @@ mod link;
 mod probe_slots;
 mod probe_task;
 mod program_probe;
-mod proxied_probe;
 mod redirect;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,7 +32,6 @@ use self::flapping::{FlapDetector, SavedHistory};
 pub(crate) use self::link::CheckLink;
 use self::probe_slots::ProbeSlots;
 use self::probe_task::{ProbeContext, ProbeTask, Results, RunningProbe, Start};
-use self::proxied_probe::Verdict;
 use crate::file::ServiceDefinitions;
 
 /// A change of health is published at once. Further changes within this time after it are published
@@ -81,7 +79,7 @@ pub(crate) struct HealthChecks {
     /// The first address that the host publishes. The next [`set`](Self::set) uses it.
     pub(crate) address: Option<IpAddr>,
     /// The routes in the host files.
-    pub(crate) routes: HttpRoutes,
+    pub(crate) routes: watch::Sender<HttpRoutes>,
     probes: BTreeMap<CheckKey, RunningProbe>,
     links: BTreeMap<CheckKey, Arc<CheckLink>>,
     /// Since when each check is awaited. It has no accepted result.
@@ -162,7 +160,7 @@ impl HealthChecks {
         let (latest, changes) = watch::channel(Results::new());
         HealthChecks {
             address: None,
-            routes: HttpRoutes::default(),
+            routes: watch::Sender::default(),
             probes: BTreeMap::new(),
             links: BTreeMap::new(),
             awaited: BTreeMap::new(),
@@ -223,6 +221,7 @@ impl HealthChecks {
         let context = ProbeContext {
             slots: Arc::clone(&self.slots),
             link: Arc::clone(self.links.entry(key.clone()).or_default()),
+            routes: self.routes.subscribe(),
         };
         self.probes.insert(
             key.clone(),
@@ -548,31 +547,6 @@ impl HealthChecks {
                 key.id.clone_from(id);
                 if let Some(link) = self.links.get(&key) {
                     link.end_interval();
-                }
-            }
-        }
-    }
-
-    /// Replaces the results that pass only because of a redirect to HTTPS, for drained instances and
-    /// for those of `service`. See [`proxied_probe`].
-    pub(crate) fn verify_redirects(&mut self, services: &mut HostServices, service: Option<&str>) {
-        for entry in &mut services.entries {
-            let is_drained = entry.drain.is_some() || self.is_host_drained;
-            if !is_drained && service.is_none_or(|service| entry.label() != service) {
-                continue;
-            }
-            let server_name = proxied_probe::server_name(&self.routes, &entry.name);
-            let mut key = CheckKey::only(entry.key());
-            for (id, check) in &mut entry.checks {
-                key.id.clone_from(id);
-                if let Some(probe) = self.probes.get_mut(&key)
-                    && !is_failing(&check.health)
-                {
-                    match probe.poll_as_proxy(server_name, &self.slots) {
-                        Verdict::Works => {}
-                        Verdict::Pending => entry.awaits_check = true,
-                        Verdict::Fails(output) => check.health = failing(output),
-                    }
                 }
             }
         }

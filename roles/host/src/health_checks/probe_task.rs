@@ -6,19 +6,18 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe};
+use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe, names};
 use hivemind_sections::limits::short_line;
-use hivemind_sections::{Health, HealthStatus, ServiceSelector, Url};
+use hivemind_sections::{Health, HealthStatus, HttpRoutes, ServiceSelector, Url};
 use hivemind_supervisor::{Backoff, Supervisor};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::http_probe::{HttpProbe, HttpsRedirect};
+use super::http_probe::HttpProbe;
 use super::link::CheckLink;
 use super::probe_slots::ProbeSlots;
 use super::program_probe;
-use super::proxied_probe::{ProxiedProbe, Verdict};
 
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// The delays between probes while a resumed instance warms up. Each is used for [`WARM_UP_PROBES`]
@@ -36,6 +35,8 @@ pub(crate) struct ProbeTask {
     check: CheckSpec,
     /// What a program finds in its environment.
     service: Option<ServiceSelector>,
+    /// The label of the service, by which an HTTP check finds its route.
+    label: Option<String>,
 }
 
 /// Why a task starts.
@@ -53,27 +54,16 @@ pub(crate) enum Start {
 pub(crate) struct ProbeContext {
     pub(crate) slots: Arc<ProbeSlots>,
     pub(crate) link: Arc<CheckLink>,
+    pub(crate) routes: watch::Receiver<HttpRoutes>,
 }
 
 /// A task that runs. It reports no result after this is dropped.
 pub(crate) struct RunningProbe {
     pub(crate) task: ProbeTask,
-    proxied: ProxiedProbe,
     _abort: JoinSet<()>,
     /// An aborted task can still run for a moment on another thread. It reports only while this
     /// exists.
     _permit: Arc<()>,
-}
-
-impl RunningProbe {
-    /// See [`ProxiedProbe::poll`].
-    pub(super) fn poll_as_proxy(
-        &mut self,
-        server_name: Option<&str>,
-        slots: &Arc<ProbeSlots>,
-    ) -> Verdict {
-        self.proxied.poll(&self.task.check, server_name, slots)
-    }
 }
 
 impl ProbeTask {
@@ -86,6 +76,7 @@ impl ProbeTask {
         // Only a program is told which service it checks.
         let is_program = matches!(check.probe, Probe::Program(_));
         ProbeTask {
+            label: service.as_ref().map(|service| names::label(&service.name)),
             service: if is_program { service } else { None },
             check,
         }
@@ -122,15 +113,13 @@ impl ProbeTask {
                 }
             });
         };
-        let (redirect, last_redirect) = watch::channel(None);
         let mut abort = JoinSet::new();
         abort.spawn(
             self.clone()
-                .run_supervised(start, context, supervisor, redirect, report),
+                .run_supervised(start, context, supervisor, report),
         );
         RunningProbe {
             task: self,
-            proxied: ProxiedProbe::new(last_redirect),
             _abort: abort,
             _permit: permit,
         }
@@ -142,12 +131,11 @@ impl ProbeTask {
         start: Start,
         context: ProbeContext,
         mut supervisor: Supervisor,
-        redirect: watch::Sender<Option<HttpsRedirect>>,
         report: impl Fn(Health),
     ) {
         while supervisor
             .must_restart(
-                self.run(start, &context, &redirect, &report),
+                self.run(start, &context, &report),
                 std::future::pending::<()>(),
             )
             .await
@@ -161,13 +149,7 @@ impl ProbeTask {
         }
     }
 
-    async fn run(
-        &self,
-        start: Start,
-        context: &ProbeContext,
-        redirect: &watch::Sender<Option<HttpsRedirect>>,
-        report: impl Fn(Health),
-    ) {
+    async fn run(&self, start: Start, context: &ProbeContext, report: impl Fn(Health)) {
         let check = &self.check;
         let interval = check.interval.max(MIN_INTERVAL);
         let mut http = HttpProbe::default();
@@ -182,7 +164,7 @@ impl ProbeTask {
         let mut extras = ExtraProbes::default();
         let mut is_extra = false;
         loop {
-            let Some((status, output)) = self.probe(&mut http, context, redirect).await else {
+            let Some((status, output)) = self.probe(&mut http, context).await else {
                 return;
             };
             let passes = status != HealthStatus::Failing;
@@ -222,7 +204,6 @@ impl ProbeTask {
         &self,
         http: &mut HttpProbe,
         context: &ProbeContext,
-        redirect: &watch::Sender<Option<HttpsRedirect>>,
     ) -> Option<(HealthStatus, String)> {
         let check = &self.check;
         let no_answer = |_| {
@@ -233,8 +214,9 @@ impl ProbeTask {
         };
         let _turn = context.slots.acquire(&check.probe).await;
         let began_at = Instant::now();
+        let server_name = || server_name(&context.routes.borrow(), self.label.as_ref()?);
         let result = match &check.probe {
-            Probe::Url(probe) => timeout(check.timeout, http.run(probe))
+            Probe::Url(probe) => timeout(check.timeout, http.run(probe, server_name))
                 .await
                 .unwrap_or_else(no_answer),
             Probe::Program(command) => {
@@ -242,16 +224,23 @@ impl ProbeTask {
             }
             _ => return None,
         };
-        // This comes first, so that a rollout never sees the result without its redirect.
-        if result.is_ok() {
-            redirect.send_replace(http.https_redirect.take());
-        }
         let (status, output) = result.unwrap_or_else(|error| (HealthStatus::Failing, error));
         if status != HealthStatus::Failing {
             context.link.note_pass(began_at);
         }
         Some((status, output))
     }
+}
+
+/// A name under which clients reach a service. A wildcard does not say which names the application
+/// knows.
+fn server_name(routes: &HttpRoutes, label: &str) -> Option<String> {
+    routes
+        .contents()
+        .filter(|content| content.service == Some(label))
+        .flat_map(|content| &content.route.names)
+        .find(|name| !name.starts_with('*'))
+        .cloned()
 }
 
 /// The probes between the regular ones, from the start of a new process until its first success.
@@ -437,6 +426,7 @@ mod tests {
             ProbeContext {
                 slots: ProbeSlots::new(sources.source()),
                 link: Arc::default(),
+                routes: watch::Sender::default().subscribe(),
             },
             sources.supervisor("checks web"),
             sender,

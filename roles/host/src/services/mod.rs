@@ -267,7 +267,7 @@ impl OwnServices {
         )?;
         self.store.save_last_valid(host).await;
         self.checks.address = address;
-        self.checks.routes = host.routes();
+        self.checks.routes.send_replace(host.routes());
         self.size_bound = None;
         let before = self
             .in_files
@@ -346,11 +346,6 @@ impl OwnServices {
                 .registrations
                 .with_drains(self.checks.current(&self.all()));
             response.lasting_drains = self.registrations.rollout_drains.lasting();
-            if request.verifies_redirects {
-                let verified = request.verified_service.as_deref();
-                self.checks
-                    .verify_redirects(&mut response.services, verified);
-            }
             if let Some(service) = &request.hurried_service {
                 self.checks.probe_now(&response.services, service);
             }

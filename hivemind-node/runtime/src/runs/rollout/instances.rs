@@ -29,7 +29,7 @@ pub(super) async fn read_services(
     mut read: ChangeRequest,
 ) -> Result<ChangeResponse, String> {
     let registry = node.role_handle::<ServiceRegistry>().ok_or(NO_ROLE)?;
-    read.verifies_redirects = true;
+    read.includes_hints = true;
     let response = registry.change(read).await;
     response.map_err(|error| error.to_string())
 }

@@ -98,7 +98,7 @@ impl Responder {
             service,
             others: &scope.others,
         };
-        let mut read = ChangeRequest::default();
+        let read = ChangeRequest::default();
         match request.action {
             Action::Survey | Action::Guard => return self.survey(step, request).await,
             Action::Resume => return self.resume(step, request, &scope).await,
@@ -109,8 +109,7 @@ impl Responder {
                     ..ServiceState::default()
                 });
             }
-            Action::Read => {}
-            Action::Verify => read.verified_service = Some(service.clone()),
+            Action::Read | Action::Verify => {}
             Action::Watch => self.releases.keep_close(service, run),
             Action::Drain => {
                 refuse_if_replaced(node, run, service).await?;

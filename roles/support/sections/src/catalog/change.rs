@@ -128,14 +128,9 @@ pub struct ChangeRequest {
     /// the next ones.
     #[doc(hidden)]
     pub may_defer: bool,
-    /// Whether this read is for a rollout. If the check of a drained instance is redirected to
-    /// HTTPS, the response then has the result of the request that a proxy would send.
+    /// Only for a read: whether the response says which instances have lost their listening socket.
     #[doc(hidden)]
-    pub verifies_redirects: bool,
-    /// Only with `verifies_redirects`: the label of a service whose instances are verified even if
-    /// they are in rotation.
-    #[doc(hidden)]
-    pub verified_service: Option<String>,
+    pub includes_hints: bool,
     /// Only for a read: the label of a service whose checks run now, as if their interval had ended.
     #[doc(hidden)]
     pub hurried_service: Option<String>,
