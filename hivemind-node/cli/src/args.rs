@@ -20,6 +20,7 @@ use crate::cluster::monitoring::timeline::TimelineArgs;
 use crate::cluster::monitoring::ui::UiArgs;
 use crate::cluster::raft_groups::leaders::LeaderSubcommand;
 use crate::cluster::raft_groups::voters::VotersSubcommand;
+use crate::cluster::removal::RemovalArgs;
 use crate::cluster::sites::SiteSubcommand;
 use crate::cluster::timing::TimingArgs;
 use crate::connection::server_address::ServerArgs;
@@ -46,6 +47,7 @@ use crate::remote_exec::signing_key::SigningKeyArgs;
 use crate::services::acme::AcmeSubcommand;
 use crate::services::configs::ServicesArgs;
 use crate::services::own_services::ServiceSubcommand;
+use crate::services::routes::RoutesSubcommand;
 use crate::services::watch::WatchArgs;
 use crate::setup::check::CheckArgs;
 use crate::setup::init::InitArgs;
@@ -214,11 +216,15 @@ pub enum CliSubcommand {
     /// List the HTTP routes, and whether each proxy serves them
     #[command(
         alias = "route",
+        args_conflicts_with_subcommands = true,
         after_help = "Example:\n  hivemind routes www.example.org"
     )]
     Routes {
         /// Only the routes that match this server name. Exit status 1 if there are none
         name: Option<String>,
+        /// The selected subcommand.
+        #[command(subcommand)]
+        subcommand: Option<RoutesSubcommand>,
     },
     /// Show or enable automatic HTTPS certificates, such as those of Let's Encrypt
     #[command(after_help = "Example:\n  hivemind acme")]
@@ -431,9 +437,9 @@ Example:
         /// Member to remove. Default: the node that receives the request
         #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
+        /// The confirmations.
+        #[command(flatten)]
+        args: RemovalArgs,
     },
     /// Lock a stolen host out: revoke its key and the join token that admitted it
     #[command(
@@ -446,9 +452,9 @@ Example:
         /// Do not revoke the join token
         #[arg(long)]
         keep_token: bool,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
+        /// The confirmations.
+        #[command(flatten)]
+        args: RemovalArgs,
     },
     /// Show or set how long ships may be offline
     Site {

@@ -160,8 +160,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             configs::show_config(&client()?, host, printer).await
         }
         CliSubcommand::Services(args) => configs::list_services(&client()?, args, printer).await,
-        CliSubcommand::Routes { name } => {
-            services::routes::list(&client()?, name.as_deref(), printer).await
+        CliSubcommand::Routes { name, subcommand } => {
+            services::routes::run(&client()?, name.as_deref(), subcommand.as_ref(), printer).await
         }
         CliSubcommand::Acme { subcommand } => {
             services::acme::run(&client()?, subcommand.as_ref(), printer).await
@@ -245,14 +245,14 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         },
         CliSubcommand::Leader { subcommand } => leaders::run(&client()?, subcommand, printer).await,
         CliSubcommand::History { name } => history::history(&client()?, name, printer).await,
-        CliSubcommand::Leave { name, yes } => {
-            cluster::removal::leave(&client()?, name.as_ref(), *yes, printer).await
+        CliSubcommand::Leave { name, args } => {
+            cluster::removal::leave(&client()?, name.as_ref(), *args, printer).await
         }
         CliSubcommand::Evict {
             name,
             keep_token,
-            yes,
-        } => cluster::removal::evict(&client()?, name, *keep_token, *yes, printer).await,
+            args,
+        } => cluster::removal::evict(&client()?, name, *keep_token, *args, printer).await,
         CliSubcommand::Features { subcommand } => {
             features::run(&client()?, subcommand, printer).await
         }
@@ -275,7 +275,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
             Box::pin(import::switch::run(client()?, subcommand, printer)).await
         }
         CliSubcommand::Doctor => doctor::doctor(&cli.server, printer).await,
-        CliSubcommand::Check(args) => check::check(&cli.server, args, printer),
+        CliSubcommand::Check(args) => check::check(&cli.server, args, printer).await,
         CliSubcommand::Completions { shell } => man_pages::print_completions(*shell, printer),
         CliSubcommand::InstallNginx(args) => install_nginx::install_nginx(args).await,
         CliSubcommand::Man { dir } => man_pages::write_man_pages(dir, printer),

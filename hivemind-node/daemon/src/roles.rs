@@ -12,8 +12,9 @@ pub use hivemind_host::{
     HostFileRules, check, check_merged, file_rules, foreign_address, is_own_address,
 };
 pub use hivemind_nginx::{
-    DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, InstallFiles as NginxFiles,
-    RESPONSE_FILE as NGINX_RESPONSE_FILE, serve_requests as serve_nginx_requests,
+    DEFAULT_CERTIFICATES as NGINX_CERTIFICATES, DEFAULT_TEMPLATE_FILE as NGINX_TEMPLATE,
+    InstallFiles as NginxFiles, RESPONSE_FILE as NGINX_RESPONSE_FILE, check_includes,
+    serve_requests as serve_nginx_requests,
 };
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::PublisherRules;
@@ -34,7 +35,7 @@ pub const HOST_ROLE: &str = "host";
 /// The role that answers DNS queries.
 pub const DNS_ROLE: &str = "dns_processor";
 /// The role that configures a proxy.
-const PROXY_ROLE: &str = "nginx";
+pub const PROXY_ROLE: &str = "nginx";
 /// The setting of roles that a reload applies.
 pub(super) const PUBLISHERS: &str = "publishers";
 /// The port of a DNS server for other hosts, in the commands that the CLI suggests.

@@ -155,6 +155,7 @@ pub mod internal {
     pub use crate::backup::stream::backup_failures;
     pub use crate::driver::ProtocolRuntime;
     pub use crate::pipeline::max_chunk_size;
+    pub use crate::route_uses::release_guard;
     pub use crate::rpc::error::RpcError;
     pub use crate::rpc::member_checks::find_working_member;
     pub use crate::rpc::tunnel::try_open_tunnel;

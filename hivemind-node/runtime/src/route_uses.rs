@@ -1,5 +1,5 @@
-//! Tells hosts which of their HTTP routes this node's proxy uses. They record that in the
-//! [history](hivemind_sections::internal::RouteHistory) of their routes, where each proxy finds it.
+//! Tells hosts which of their HTTP routes this node's proxy uses, and which guards their server names
+//! have. They record that in the [history](hivemind_sections::internal::RouteHistory) of their routes, where each proxy finds it.
 //!
 //! Nothing is acknowledged. The proxy keeps listing a record as missing until the host's config has
 //! it.
@@ -9,7 +9,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_sections::internal::{MissingRecords, ProxyHandle, RouteUse};
+use hivemind_core::view::View;
+use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_sections::internal::{HostRecords, MissingRecords, ProxyHandle};
 use hivemind_supervisor::Backoff;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -25,16 +27,42 @@ pub(crate) const PROXY_ROLE: &str = "nginx";
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_mins(10));
 /// How many hosts are called at once.
 const CONCURRENT_CALLS: usize = 16;
+/// How many guards fit into one message, even with the longest names and paths.
+const GUARDS_PER_CALL: usize = 8;
 
-/// Passes records to the driver of this node, which publishes them.
-pub(crate) async fn record(node: &NodeHandle, uses: Vec<RouteUse>) {
-    // A node that stops gets them again after its next start.
-    let _ = node.requests.send(Request::RecordRouteUses(uses)).await;
+/// Handles a message about routes, if the member that has sent it may do so.
+pub(crate) async fn receive(
+    node: &NodeHandle,
+    view: &View,
+    sender: &MemberInfo,
+    request: EnrollmentRequest,
+) {
+    let mut records = HostRecords::default();
+    match request {
+        EnrollmentRequest::ReleaseGuard(key) if view.cluster_state.is_voter(sender.node) => {
+            if let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>() {
+                proxy.release_guard(key);
+            }
+            return;
+        }
+        EnrollmentRequest::RouteUses(uses) => records.uses = uses,
+        EnrollmentRequest::RouteGuards(guards) => records.guards = guards,
+        _ => return,
+    }
+    if sender.performs(PROXY_ROLE) {
+        // A node that stops gets them again after its next start.
+        let _ = node.requests.send(Request::KeepRouteRecords(records)).await;
+    }
+}
+
+/// Asks a proxy to end a guard. This node must be a voter. The states of that proxy show the result.
+pub async fn release_guard(node: &NodeHandle, proxy: &NodeName, key: String) {
+    send(node, proxy, EnrollmentRequest::ReleaseGuard(key)).await;
 }
 
 /// The records that one host lacks.
 struct Delivery {
-    uses: Vec<RouteUse>,
+    records: HostRecords,
     due: Instant,
     retries: Backoff,
 }
@@ -70,7 +98,7 @@ async fn follow_proxy(node: &NodeHandle) -> Infallible {
                 {
                     delivery.due = Instant::now() + delivery.retries.next_delay();
                     // Not supervised: one call, which this task retries.
-                    calls.spawn(send(node.clone(), host, delivery.uses.clone()));
+                    calls.spawn(send_records(node.clone(), host, delivery.records.clone()));
                 }
             }
         }
@@ -79,23 +107,37 @@ async fn follow_proxy(node: &NodeHandle) -> Infallible {
 
 /// New records are due at once. Others keep their time.
 fn update(deliveries: &mut BTreeMap<NodeName, Delivery>, missing: MissingRecords) {
-    deliveries.retain(|host, delivery| missing.get(host) == Some(&delivery.uses));
-    for (host, uses) in missing {
+    deliveries.retain(|host, delivery| missing.get(host) == Some(&delivery.records));
+    for (host, records) in missing {
         deliveries.entry(host).or_insert_with(|| Delivery {
-            uses,
+            records,
             due: Instant::now(),
             retries: RETRIES,
         });
     }
 }
 
-async fn send(node: NodeHandle, host: NodeName, uses: Vec<RouteUse>) {
+async fn send_records(node: NodeHandle, host: NodeName, records: HostRecords) {
+    if !records.uses.is_empty() {
+        send(&node, &host, EnrollmentRequest::RouteUses(records.uses)).await;
+    }
+    for guards in records.guards.chunks(GUARDS_PER_CALL) {
+        send(
+            &node,
+            &host,
+            EnrollmentRequest::RouteGuards(guards.to_vec()),
+        )
+        .await;
+    }
+}
+
+async fn send(node: &NodeHandle, host: &NodeName, request: EnrollmentRequest) {
     let Some(view) = node.view() else { return };
-    let Some(member) = view.member_by_name(&host) else {
+    let Some(member) = view.member_by_name(host) else {
         return;
     };
     if member.node == view.node {
-        return record(&node, uses).await;
+        return receive(node, &view, member, request).await;
     }
     if !view.cluster_state.can_connect(view.node, member.node) {
         return;
@@ -103,7 +145,6 @@ async fn send(node: NodeHandle, host: NodeName, uses: Vec<RouteUse>) {
     let Ok(client) = RpcClient::member(&node.identity()) else {
         return;
     };
-    let request = EnrollmentRequest::RouteUses(uses);
     for address in &member.addresses {
         if client.ask(*address, &request).await.is_some() {
             return;

@@ -205,7 +205,14 @@ fn an_invalid_http_route_is_reported_at_its_key() {
             )
         );
     }
-    for key in ["near", "keepalive", "sticky", "grpc", "buffering"] {
+    for key in [
+        "near",
+        "keepalive",
+        "sticky",
+        "grpc",
+        "buffering",
+        "https_redirect",
+    ] {
         assert_errors!(
             route(&format!("{valid}{key} = \"oslo\"")),
             (

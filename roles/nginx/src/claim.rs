@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use hivemind_sections::internal::{
-    AUTOMATIC_CERTIFICATE, Moment, NameHistory, RouteContent, UseRecord,
+    AUTOMATIC_CERTIFICATE, Guard, Moment, NameHistory, RouteContent, UseRecord,
 };
 
 use crate::data::HostRoutes;
@@ -26,6 +26,25 @@ pub(crate) struct Claim<'a> {
     pub(crate) history: Option<&'a NameHistory>,
     /// No route is older than its host. So the routes of 0.1.2 keep their order.
     pub(crate) earliest: Moment,
+    pub(crate) standing: Standing,
+    /// When the first host published the server name, or with `publishers` the path. Records with
+    /// another date are from a rival site, which a proxy has served before it knew this one.
+    pub(crate) site_since: Moment,
+    /// The certificate that it names. A winning claim may inherit that of its server name.
+    pub(crate) certificate: Option<&'a String>,
+    /// Set for a winning claim if its path has lost the publishers of this include.
+    pub(crate) lost_guard: Option<&'a Guard>,
+}
+
+/// What entitles a claim to its path.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Standing {
+    /// Nothing: its host is new to the server name.
+    Stranger,
+    /// Its host has served another path of the name, or `publishers` lists it.
+    Owner,
+    /// Its host has served this path.
+    HasServed,
 }
 
 impl Claim<'_> {
@@ -34,12 +53,8 @@ impl Claim<'_> {
         format!("{}{}", self.name, self.path)
     }
 
-    pub(crate) fn certificate(&self) -> Option<&String> {
-        self.content.route.certificate.as_ref()
-    }
-
     pub(crate) fn asks_for_automatic_certificate(&self) -> bool {
-        self.certificate()
+        self.certificate
             .is_some_and(|name| name == AUTOMATIC_CERTIFICATE)
     }
 
@@ -74,6 +89,20 @@ impl Claim<'_> {
         self.history?.used.as_ref()?.get(&*self.path).copied()
     }
 
+    /// The same, unless the record is from a rival site.
+    pub(crate) fn site_record(&self) -> Option<UseRecord> {
+        self.record()
+            .filter(|record| record.name_since == self.site_since)
+    }
+
+    /// The age of the route. A route in use is as old as on its first host.
+    pub(crate) fn route_since(&self) -> Moment {
+        match self.site_record() {
+            Some(record) if record.is_current => record.route_since,
+            _ => self.unchanged_since(),
+        }
+    }
+
     /// Whether the host keeps records, and each proxy can send it one.
     pub(crate) fn always_gets_records(&self) -> bool {
         !self.is_behind_nat && self.history.is_some_and(|history| history.used.is_some())
@@ -92,7 +121,7 @@ impl Claim<'_> {
     /// Whether this route can stand in for another one without opening it to plain HTTP, or
     /// dropping the rules of its include.
     pub(crate) fn protects_like(&self, other: &Claim<'_>) -> bool {
-        let keeps_tls = self.certificate().is_some() || other.certificate().is_none();
+        let keeps_tls = self.certificate.is_some() || other.certificate.is_none();
         keeps_tls && self.content.include == other.content.include
     }
 }

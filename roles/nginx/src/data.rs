@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_sections::internal::{
-    AutomaticCertificates, RouteContent, RouteExtension, RouteHistory,
+    AutomaticCertificates, Guard, RouteContent, RouteExtension, RouteHistory,
 };
 use hivemind_sections::{
     HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
@@ -71,6 +71,9 @@ pub struct NearRoutes {
     /// `hivemind acme enable`.
     #[serde(default)]
     pub(crate) automatic: Option<Arc<AutomaticCertificates>>,
+    /// The [guards](crate::guards) that are in force, by server name.
+    #[serde(default)]
+    pub(crate) guards: BTreeMap<String, Vec<Guard>>,
 }
 
 /// What the addresses of the served instances do not say about their hosts.
@@ -165,8 +168,12 @@ impl ProxyData {
         loses_instance(&self.instances, &next.instances)
     }
 
-    /// The certificates that routes name, with the server names that use them.
-    pub(crate) fn certificates(&self) -> BTreeMap<&str, BTreeSet<&str>> {
+    /// The certificates that routes or guards name, with the server names that use them.
+    #[cfg(feature = "io")]
+    pub(crate) fn certificates<'a>(
+        &'a self,
+        near: &'a NearRoutes,
+    ) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
         let mut certificates: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         for route in self.hosts.iter().flat_map(|host| &host.section.routes) {
             if let Some(certificate) = &route.certificate {
@@ -175,6 +182,12 @@ impl ProxyData {
                     .or_default()
                     .extend(route.names.iter().map(String::as_str));
             }
+        }
+        for guard in near.all_guards().filter(|guard| guard.path.is_none()) {
+            certificates
+                .entry(&guard.name)
+                .or_default()
+                .insert(&guard.server_name);
         }
         certificates
     }
@@ -187,6 +200,14 @@ impl NearRoutes {
     /// The first limit or rule that the data breaks.
     pub fn check(&self) -> Result<(), SectionError> {
         self.all_extensions().try_for_each(RouteExtension::check)?;
+        for (name, guards) in &self.guards {
+            if !guards
+                .iter()
+                .all(|guard| guard.server_name == *name && guard.is_valid())
+            {
+                return Err(SectionError::Decode("a guard is not valid".to_owned()));
+            }
+        }
         self.instances
             .iter()
             .chain(&self.backups)
@@ -197,12 +218,22 @@ impl NearRoutes {
         self.extensions.values().flat_map(BTreeMap::values)
     }
 
-    /// The includes that routes name.
     #[cfg(feature = "io")]
-    pub(crate) fn includes(&self) -> BTreeSet<&str> {
-        self.all_extensions()
-            .filter_map(|extension| extension.include.as_deref())
-            .collect()
+    fn all_guards(&self) -> impl Iterator<Item = &Guard> {
+        self.guards.values().flatten()
+    }
+
+    /// The includes that routes or guards name, and whether a route without a service does.
+    #[cfg(feature = "io")]
+    pub(crate) fn includes(&self) -> BTreeMap<&str, bool> {
+        let guards = self.all_guards().filter(|guard| guard.path.is_some());
+        let mut includes = BTreeMap::from_iter(guards.map(|guard| (guard.name.as_str(), false)));
+        for extension in self.all_extensions() {
+            if let Some(name) = &extension.include {
+                *includes.entry(name).or_default() |= extension.service.is_none();
+            }
+        }
+        includes
     }
 
     /// The routes of a host, each with its options and its extension.

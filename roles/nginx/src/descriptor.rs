@@ -1,6 +1,7 @@
 //! The role `nginx` for applications: its settings.
 
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use hivemind_sections::{PublisherRules, dns_names};
@@ -8,6 +9,7 @@ use hivemind_types::role::{
     InstalledRole, Role as _, RoleDescriptor, RoleSettings, Setting, SettingError, SettingValue,
 };
 
+use crate::install::include_check::{self, IncludeCheck};
 use crate::install::{InstallFiles, Installer};
 use crate::options::ClientSettings;
 use crate::proxy::{Delays, InstalledBy, Proxy};
@@ -30,6 +32,8 @@ const DEFAULT_MAIN_FILE: &str = "/etc/nginx/nginx.conf";
 const DEFAULT_CONFIG: &str = "/etc/nginx/conf.d/hivemind.conf";
 /// The directory of TLS certificates.
 pub const DEFAULT_CERTIFICATES: &str = "/etc/nginx/certificates";
+/// The operator's template, which the service `hivemind-nginx` uses if it exists.
+pub const DEFAULT_TEMPLATE_FILE: &str = "/etc/nginx/hivemind.conf.j2";
 
 /// The directory of the files of directives that routes name.
 const DEFAULT_INCLUDES: &str = "/etc/nginx/includes";
@@ -97,7 +101,7 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "trusted_proxies",
             [""; 0],
-            "Addresses or networks of proxies in front of nginx: [\"10.0.0.0/8\"]. Their headers X-Forwarded-For and X-Forwarded-Proto say who the client is, and whether it has used HTTPS.",
+            "Addresses or networks of proxies in front of nginx: [\"10.0.0.0/8\"]. Their headers X-Forwarded-For and X-Forwarded-Proto say who the client is, and whether it has used HTTPS. From other peers, nginx removes these and all other forwarding headers.",
         ),
         Setting::new("http2", true, "Whether clients can use HTTP/2 over TLS."),
         Setting::new(
@@ -132,7 +136,7 @@ fn settings() -> Vec<Setting> {
         Setting::new(
             "webroot",
             DEFAULT_WEBROOT,
-            "Directory from which nginx serves /.well-known/acme-challenge/ over HTTP, so that \
+            "Directory from which nginx serves the files in /.well-known/acme-challenge/, so that \
              Certbot can obtain certificates.",
         ),
         Setting::new(
@@ -186,6 +190,29 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     proxy.clients = clients;
     proxy.includes = Some(includes);
     Ok((Nginx, proxy).into())
+}
+
+/// Tests the includes of the proxy with these settings.
+pub async fn check_includes(settings: &RoleSettings) -> IncludeCheck {
+    let paths = || {
+        let files = if settings.get("direct", SettingValue::boolean)? {
+            install_files(settings)?
+        } else {
+            let template = Some(PathBuf::from(DEFAULT_TEMPLATE_FILE)).filter(|path| path.exists());
+            InstallFiles {
+                template,
+                ..InstallFiles::default()
+            }
+        };
+        Ok::<_, SettingError>((files, settings.get("includes", SettingValue::path)?))
+    };
+    match paths() {
+        Ok((files, directory)) => include_check::check(&files, directory).await,
+        Err(error) => IncludeCheck {
+            errors: vec![error.to_string()],
+            ..IncludeCheck::default()
+        },
+    }
 }
 
 fn install_files(settings: &RoleSettings) -> Result<InstallFiles, SettingError> {

@@ -8,12 +8,13 @@ use std::sync::Arc;
 
 use hivemind_sections::PublisherRules;
 use hivemind_sections::internal::{
-    AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, MissingRecords, ProxyHandle,
-    RouteContent, RouteState, RouteVerdict, is_server_name_of,
+    AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, GuardState, MissingRecords,
+    ProxyHandle, RouteContent, RouteState, RouteVerdict, is_server_name_of,
 };
 use tokio::sync::{Notify, watch};
 
 use crate::data::{HostRoutes, NearRoutes};
+use crate::guards::GuardReport;
 use crate::route_faults::RouteFaults;
 use crate::settings::certificate_entry;
 
@@ -37,6 +38,9 @@ pub(crate) struct Handle {
     has_installed: Arc<Notify>,
     installed: watch::Sender<Option<Arc<InstalledRoutes>>>,
     pub(crate) outdated_services: watch::Sender<Vec<String>>,
+    pub(crate) guards: watch::Sender<GuardReport>,
+    /// The keys of the guards that an operator has released, until the task has read them.
+    pub(crate) releases: watch::Sender<Vec<String>>,
     pub(crate) certificates: watch::Sender<Option<Arc<AutomaticCertificates>>>,
 }
 
@@ -88,12 +92,20 @@ impl ProxyHandle for Handle {
         Ok(installed.states())
     }
 
+    fn guard_states(&self) -> Vec<GuardState> {
+        self.guards.borrow().states.clone()
+    }
+
+    fn release_guard(&self, key: String) {
+        self.releases.send_modify(|keys| keys.push(key));
+    }
+
     fn missing_records(&self) -> Pin<Box<dyn Future<Output = MissingRecords> + Send + '_>> {
         Box::pin(async {
             self.has_installed.notified().await;
             let installed = self.installed.borrow().clone();
             installed.map_or_else(MissingRecords::new, |installed| {
-                installed.faults.missing_records.clone()
+                installed.faults.missing_records_with(&self.guards.borrow())
             })
         })
     }

@@ -4,11 +4,11 @@
 //! directives. In a nested block, one header replaces all headers of the outer one. So the directives
 //! of the file are copied beside ours, and those of ours that the file replaces are left out.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use hivemind_template::Template;
 
+use crate::buffer_sizes::BufferSizes;
 use crate::syntax::{End, Statement, statements};
 
 /// Starts the comment before the directives of an include.
@@ -24,6 +24,30 @@ const HEADER_DIRECTIVES: [&str; 5] = [
     "grpc_hide_header",
 ];
 
+/// The beginnings of the directives that describe the content of a file that responds itself.
+const CONTENT_DIRECTIVES: [&str; 17] = [
+    "root",
+    "alias",
+    "index",
+    "autoindex",
+    "try_files",
+    "rewrite",
+    "error_page",
+    "expires",
+    "add_header",
+    "default_type",
+    "types",
+    "proxy_",
+    "grpc_",
+    "fastcgi_",
+    "uwsgi_",
+    "scgi_",
+    "memcached_",
+];
+/// Why a route without a service cannot use a file.
+pub(crate) const NO_RESPONSE: &str =
+    "it has no `root`, `alias`, `proxy_pass` or `return`; add one, or give the route a `service`";
+
 /// A valid file of directives.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Include {
@@ -33,11 +57,12 @@ pub(crate) struct Include {
     pub(crate) responds_itself: bool,
     /// Whether it has blocks `location` of its own.
     pub(crate) has_locations: bool,
+    /// Whether it names DNS servers of its own, which do not know the services.
+    pub(crate) has_resolver: bool,
 }
 
 impl Include {
     /// `directives` has passed [`check_syntax`].
-    #[cfg(feature = "io")]
     pub(crate) fn new(directives: String) -> Self {
         let parsed = parse(&directives);
         Include {
@@ -45,8 +70,18 @@ impl Include {
             has_locations: parsed
                 .iter()
                 .any(|directive| directive.name() == "location"),
+            has_resolver: statements(&directives)
+                .iter()
+                .any(|statement| statement.name() == "resolver"),
             directives,
         }
+    }
+
+    /// What a route at a longer path inherits. `None` if that is nothing.
+    pub(crate) fn below(&self, path: &str) -> Option<Include> {
+        let mut text = String::new();
+        inherit(&parse(&self.directives), path, false, &mut text);
+        (!text.is_empty()).then(|| Include::new(text))
     }
 
     /// The first named location to which it sends requests, such as `@app`.
@@ -59,39 +94,20 @@ impl Include {
     }
 }
 
-/// The includes that routes name.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Includes {
-    /// Each file, or why it is not usable, by name.
-    pub(crate) files: BTreeMap<String, Result<Include, String>>,
-    /// Why nginx refuses a file, by its [marker]. That can depend on the path of the route.
-    pub(crate) refused: BTreeMap<String, String>,
-}
-
-impl Includes {
-    /// The file for a route at this path, or why there is none.
-    pub(crate) fn get(&self, name: &str, path: &str) -> Result<&Include, &str> {
-        if let Some(reason) = self.refused.get(&marker(name, path)) {
-            return Err(reason);
-        }
-        let file = self.files.get(name).ok_or("it was not read")?;
-        file.as_ref().map_err(String::as_str)
-    }
-}
-
 /// The comment that precedes an include in the location of a path.
 pub(crate) fn marker(name: &str, path: &str) -> String {
     format!("{MARKER}{name} at \"{path}\".")
 }
 
-/// The marker of the include that contains a line of a configuration. Lines count from 1.
+/// The name and the marker of the include that contains a line of a configuration. Lines count from 1.
 #[cfg(feature = "io")]
-pub(crate) fn marker_around(text: &str, line: usize) -> Option<&str> {
+pub(crate) fn include_around(text: &str, line: usize) -> Option<(&str, &str)> {
     let lines = text.lines().take(line).map(str::trim);
-    let last = lines
+    let marker = lines
         .filter(|line| line.starts_with(MARKER) || *line == END_MARKER)
-        .last();
-    last.filter(|line| *line != END_MARKER)
+        .last()?;
+    let (name, _) = marker.strip_prefix(MARKER)?.split_once(' ')?;
+    Some((name, marker))
 }
 
 /// Checks that a text ends each directive and block that it begins, and no other block.
@@ -176,6 +192,27 @@ impl Directive<'_> {
         matches!(self.name(), "root" | "alias" | "return") || self.name().ends_with("_pass")
     }
 
+    /// Whether it says what to respond, and not who may ask. Any unknown directive may be a guard.
+    fn describes_content(&self) -> bool {
+        if self.name() == "return" {
+            let status = self.head.words.get(1);
+            return !status.is_some_and(|status| status.starts_with(['4', '5']));
+        }
+        CONTENT_DIRECTIVES
+            .iter()
+            .any(|start| self.name().starts_with(start))
+    }
+
+    /// The path of a block `location`, and whether it is a prefix. `None` for a regular expression.
+    fn location_path(&self) -> Option<(&str, bool)> {
+        let first = self.head.words.get(1)?;
+        if self.name() != "location" || first.starts_with('~') {
+            return None;
+        }
+        let path = self.head.words.last()?.trim_start_matches(['=', '^', '~']);
+        Some((path, !first.starts_with('=')))
+    }
+
     fn is_header(&self) -> bool {
         HEADER_DIRECTIVES.contains(&self.name())
     }
@@ -200,15 +237,60 @@ impl Directive<'_> {
     }
 }
 
+/// Writes the directives of one block that apply to a route at a longer path. That route has a service
+/// of its own, so a block that responds itself passes on only its other rules.
+fn inherit(block: &[Directive<'_>], path: &str, is_in_content: bool, text: &mut String) {
+    let is_content = is_in_content || block.iter().any(Directive::responds);
+    let prefixes = block.iter().filter_map(Directive::location_path);
+    let enclosing = prefixes
+        .filter(|(prefix, is_prefix)| *is_prefix && path.starts_with(prefix))
+        .max();
+    for directive in block {
+        let ("location", Some((head, body))) = (directive.name(), directive.block) else {
+            if !(is_content && directive.describes_content()) {
+                let _ = writeln!(text, "{}", directive.text);
+            }
+            continue;
+        };
+        // nginx allows only the locations within the path, so the one around it gets that path.
+        let _ = match directive.location_path() {
+            Some(own) if Some(own) == enclosing => writeln!(text, "location \"{path}\" {{"),
+            Some((own, _)) if !own.starts_with(path) => continue,
+            Some(_) | None => writeln!(text, "{head}"),
+        };
+        inherit(&parse(body), path, is_content, text);
+        text.push_str("}\n");
+    }
+}
+
 /// Writes the directives of one block of the file, and those of `ours` that they leave in force.
 fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &mut String) {
     let indent = "    ".repeat(depth);
     let mut kept = ours.to_vec();
+    let mut file = Vec::from_iter(file);
+    let is_size = |directive: &&Directive<'_>| BufferSizes::default().set(&directive.head.words);
+    let mut fitted = String::new();
+    if file.iter().any(is_size) && kept.iter().any(is_size) {
+        let mut sizes = BufferSizes::default();
+        kept.retain(|directive| !sizes.set(&directive.head.words));
+        file.retain(|directive| !sizes.set(&directive.head.words));
+        fitted = sizes.directives();
+    }
+    let fitted = parse(&fitted);
+    kept.extend(&fitted);
     kept.retain(|ours| !file.iter().any(|directive| directive.replaces(ours)));
+    // For the limited methods, nginx would skip our `return`, and look for a file of its own.
+    if kept.iter().any(|ours| ours.name() == "return") {
+        file.retain(|directive| directive.name() != "limit_except");
+    }
     // Ours come first, because `break` in the file would skip them. A `return` would skip the file.
     let (last, first): (Vec<&Directive<'_>>, Vec<_>) =
         kept.iter().partition(|ours| ours.name() == "return");
-    kept.extend(file.iter().filter(|directive| directive.is_header()));
+    kept.extend(
+        file.iter()
+            .copied()
+            .filter(|directive| directive.is_header()),
+    );
     for directive in first {
         let _ = writeln!(text, "{indent}{}", directive.text);
     }

@@ -6,21 +6,42 @@ use std::path::Path;
 use hivemind_sections::internal::MissingRecords;
 
 use crate::config::ProxyConfig;
-use crate::include::Includes;
+pub use crate::guards::Guards;
+use crate::include::Include;
+use crate::includes::{IncludeVersions, Includes};
 use crate::protections::Protections;
 use crate::role::ProxyState;
 use crate::settings::{ConfigSettings, Exclusions};
 
-/// The records that a proxy with this state asks hosts to keep.
-pub fn missing_records(state: &ProxyState, settings: &ConfigSettings) -> MissingRecords {
-    let (_, findings) = ProxyConfig::with_findings(
-        &state.data(),
-        &state.near_routes(),
+/// What a proxy does with a state: its configuration, its problems, and the records that it asks hosts
+/// to keep. `includes` has the name and the text of each file.
+pub fn configure(
+    state: &ProxyState,
+    guards: &mut Guards,
+    settings: &ConfigSettings,
+    exclusions: &Exclusions,
+    includes: &[(&str, &str)],
+) -> (ProxyConfig, Vec<String>, MissingRecords) {
+    let data = state.data();
+    let mut near = state.near_routes();
+    let report = guards.follow(state, &data, &near, &settings.publishers);
+    near.guards.clone_from(&report.in_force);
+    let files = includes.iter().map(|(name, text)| {
+        let versions = IncludeVersions {
+            current: Ok(Include::new((*text).to_owned())),
+            last_valid: None,
+        };
+        ((*name).to_owned(), versions)
+    });
+    let (config, findings) = ProxyConfig::with_findings(
+        &data,
+        &near,
         settings,
-        &Exclusions::default(),
-        &Includes::default(),
+        exclusions,
+        &Includes::new(files.collect()),
         &Protections::default(),
         Path::new("/"),
     );
-    findings.faults.missing_records
+    let missing = findings.faults.missing_records_with(&report);
+    (config, findings.problems, missing)
 }

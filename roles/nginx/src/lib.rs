@@ -11,15 +11,20 @@
 //! Only the last step has effects. It needs the feature `io`. `docs/guides/nginx.md` is the
 //! manual.
 
+mod buffer_sizes;
 mod claim;
 mod config;
 mod data;
 #[cfg(feature = "io")]
 mod descriptor;
+mod forwarding_headers;
+mod guards;
 #[cfg(feature = "io")]
 mod handle;
 mod hash;
+mod http_block;
 mod include;
+mod includes;
 mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
@@ -37,6 +42,8 @@ mod route_faults;
 #[cfg(feature = "io")]
 mod saved_certificates;
 #[cfg(feature = "io")]
+mod saved_guards;
+#[cfg(feature = "io")]
 mod service;
 mod settings;
 mod syntax;
@@ -46,8 +53,10 @@ mod working_routes;
 pub use config::ProxyConfig;
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 #[cfg(feature = "io")]
-pub use descriptor::{DEFAULT_CERTIFICATES, ROLE};
+pub use descriptor::{DEFAULT_CERTIFICATES, DEFAULT_TEMPLATE_FILE, ROLE, check_includes};
 pub use incremental_render::IncrementalRenderer;
+#[cfg(feature = "io")]
+pub use install::include_check::IncludeCheck;
 #[cfg(feature = "io")]
 pub use install::program::ProgramError;
 #[cfg(feature = "io")]

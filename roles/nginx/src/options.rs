@@ -7,6 +7,9 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
+use crate::forwarding_headers::ForwardingHeaders;
+use crate::http_block::HttpBlock;
+
 /// Settings for the connections of clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -79,7 +82,7 @@ enum Http2 {
     None,
 }
 
-/// The variables of the template that follow from [`ClientSettings`] and [`Build`].
+/// The variables of the template that follow from [`ClientSettings`], [`Build`] and [`HttpBlock`].
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(crate) struct TemplateOptions {
     trusted_proxies: Vec<String>,
@@ -89,6 +92,13 @@ pub(crate) struct TemplateOptions {
     has_default_keepalive: bool,
     /// Whether nginx can divide requests among groups of instances. Some small builds cannot.
     has_split_clients: bool,
+    has_server_names_hash: bool,
+    has_variables_hash: bool,
+    has_cache_key: bool,
+    allows_underscores: bool,
+    /// The directives for the sizes of the buffers.
+    buffer_sizes: String,
+    forwarding_headers: ForwardingHeaders,
 }
 
 impl TemplateOptions {
@@ -99,6 +109,7 @@ impl TemplateOptions {
             has_http2,
             lacks_split_clients,
         }: Build,
+        http: HttpBlock,
     ) -> Self {
         // Before 1.19.7, HTTP/2 has lower limits for headers.
         let http2 = match settings.http2 && has_http2 {
@@ -116,6 +127,12 @@ impl TemplateOptions {
             http2,
             has_default_keepalive: version >= [1, 29, 7],
             has_split_clients: !lacks_split_clients,
+            has_server_names_hash: http.has_server_names_hash,
+            has_variables_hash: http.has_variables_hash,
+            has_cache_key: http.has_cache_key,
+            allows_underscores: http.allows_underscores,
+            buffer_sizes: http.buffers.directives(),
+            forwarding_headers: ForwardingHeaders::new(!settings.trusted_proxies.is_empty()),
         }
     }
 

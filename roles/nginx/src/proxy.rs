@@ -19,6 +19,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};
 
 use crate::data::{Instance, NearRoutes, ProxyData};
+use crate::guards::GuardReport;
 use crate::handle::{Handle, InstalledRoutes};
 use crate::install::include_files::{DirectoryVersion, directory_version};
 use crate::install::program::ProgramError;
@@ -28,6 +29,7 @@ use crate::render::RenderError;
 use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};
 use crate::saved_certificates::SavedCertificates;
+use crate::saved_guards::SavedGuards;
 use crate::service::{ServiceClient, check_service};
 use crate::settings::ConfigSettings;
 use crate::working_routes::WorkingRoutes;
@@ -35,8 +37,8 @@ use crate::working_routes::WorkingRoutes;
 /// A removed instance may fail requests, so nginx gets a lone removal at once, whatever the settings
 /// say. Soon after a reload, it waits this long for further changes.
 const REMOVAL_DELAY: Duration = Duration::from_millis(20);
-/// After a reload, the old workers of nginx accept requests for about 100 ms. This leaves room for
-/// a busy machine.
+/// After a reload, the old workers of nginx may still begin a request that they have accepted. This
+/// leaves room for a busy machine.
 const WORKER_OVERLAP: Duration = Duration::from_secs(1);
 /// How often the directory of the includes is compared, if a route has one.
 const INCLUDES_POLL: Duration = Duration::from_secs(1);
@@ -138,6 +140,7 @@ impl Apply<ProxyState> for Proxy {
             .send_replace(saved.load().map(Arc::new));
         let mut task = Task {
             saved,
+            guards: SavedGuards::load(node.data_dir.as_deref()),
             handle: self.handle.clone(),
             delays: self.delays,
             target,
@@ -395,6 +398,7 @@ struct Task {
     includes: Option<PathBuf>,
     working: WorkingRoutes,
     saved: SavedCertificates,
+    guards: SavedGuards,
     states: watch::Receiver<Arc<ProxyState>>,
     problems: ProblemReporter,
     counters: Arc<Mutex<Counters>>,
@@ -412,6 +416,7 @@ impl Task {
         // The settings may have been reloaded before this task ran.
         publishers.mark_changed();
         let mut certificates = self.handle.certificates.subscribe();
+        let mut releases = self.handle.releases.subscribe();
         let mut includes_version = None;
         let mut poll = interval(INCLUDES_POLL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -437,6 +442,7 @@ impl Task {
                         self.saved.save(&certificates);
                     }
                 }
+                Ok(()) = releases.changed() => next_attempt = Instant::now(),
                 () = sleep_until(next_attempt) => {}
             }
             let is_due = Instant::now() >= next_attempt;
@@ -444,7 +450,7 @@ impl Task {
                 self.target.retry_refused();
                 next_attempt = Instant::now() + self.delays.check;
             }
-            let Some(routing) = self.collect(installed.as_ref()).await else {
+            let Some((state, mut routing)) = self.collect(installed.as_ref()).await else {
                 continue;
             };
             if !is_due && retry.is_none() && installed.as_ref() == Some(&routing) {
@@ -455,7 +461,9 @@ impl Task {
                 .outdated_services
                 .send_replace(routing.changed_services(installed.as_ref()));
             includes_version = self.includes.as_deref().map(directory_version);
+            let guards = self.follow_guards(&state, &mut routing);
             let result = self.target.install(&routing).await;
+            self.handle.guards.send_replace(guards);
             retry = match result {
                 Ok(result) => {
                     if result.is_reloaded {
@@ -502,6 +510,22 @@ impl Task {
         }
     }
 
+    /// Gives a routing the guards of its state. They are on the disk before nginx serves their routes.
+    fn follow_guards(&mut self, state: &ProxyState, routing: &mut Routing) -> GuardReport {
+        let guards = &mut self.guards.current;
+        self.handle.releases.send_if_modified(|keys| {
+            for key in keys.drain(..) {
+                guards.release(&key);
+            }
+            false
+        });
+        let publishers = &self.target.settings().publishers;
+        let report = guards.follow(state, &routing.data, &routing.near, publishers);
+        self.guards.save();
+        routing.near.guards.clone_from(&report.in_force);
+        report
+    }
+
     /// Gives nginx the addresses of the instances, if its only DNS server stops with this daemon.
     /// The next start returns to DNS.
     async fn replace_own_resolver(&mut self) {
@@ -512,7 +536,8 @@ impl Task {
             return;
         }
         resolvers.clear();
-        let routing = self.routing(&state);
+        let mut routing = self.routing(&state);
+        self.follow_guards(&state, &mut routing);
         match self.target.install(&routing).await {
             // The DNS server stops after this role, and the old workers still need it.
             Ok(installed) if installed.is_reloaded => sleep(WORKER_OVERLAP).await,
@@ -525,7 +550,7 @@ impl Task {
 
     /// Waits until the changes end, or must not wait any longer. `None` while the node does not
     /// know all hosts.
-    async fn collect(&mut self, installed: Option<&Routing>) -> Option<Routing> {
+    async fn collect(&mut self, installed: Option<&Routing>) -> Option<(Arc<ProxyState>, Routing)> {
         let start = Instant::now();
         let counters = *self.counters.lock().unwrap_or_else(PoisonError::into_inner);
         let is_lone = counters
@@ -546,10 +571,10 @@ impl Task {
             };
             let end = (Instant::now() + self.delays.quiet).min(start + longest);
             if installed == Some(&routing) || Instant::now() >= end {
-                return Some(routing);
+                return Some((state, routing));
             }
             tokio::select! {
-                () = sleep_until(end) => return Some(routing),
+                () = sleep_until(end) => return Some((state, routing)),
                 changed = self.states.changed() => if changed.is_err() { return None },
             }
         }
@@ -558,6 +583,8 @@ impl Task {
     fn routing(&self, state: &ProxyState) -> Routing {
         let mut near = state.near_routes();
         near.automatic = self.handle.certificates();
+        near.guards
+            .clone_from(&self.handle.guards.borrow().in_force);
         Routing {
             data: state.data(),
             near,

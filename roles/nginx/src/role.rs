@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
 use hivemind_sections::internal::{
-    RouteExtension, RouteHistory, has_passing_instance, readable_routes, withheld_services,
+    ConfigVersion, RouteExtension, RouteHistory, has_passing_instance, readable_routes,
+    withheld_services,
 };
 use hivemind_sections::{
     HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance,
@@ -16,6 +17,7 @@ use hivemind_sections::{
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};
+use hivemind_types::wire::feature::V0_2_0;
 use hivemind_types::wire::host_config::HostConfig;
 use hivemind_types::wire::member_info::MemberInfo;
 use imbl::{OrdMap, OrdSet};
@@ -41,6 +43,8 @@ pub struct ProxyState {
     hosts_by_age: OrdMap<(u64, NodeName, NodeId), Arc<HostRoutes>>,
     /// The options of the routes, for the hosts that have some.
     route_options: OrdMap<NodeId, HostOptions>,
+    /// The hosts that publish valid routes, or none.
+    known_hosts: OrdMap<NodeId, KnownHost>,
     /// The hosts with routes that are down or unreachable.
     down_hosts: OrdSet<NodeId>,
     /// The number of routes that name each service, without those in `route_options`.
@@ -55,6 +59,14 @@ pub struct ProxyState {
     /// Whether all members run on this machine, as in `hivemind-lite`. Its own address is then a
     /// loopback address.
     is_on_one_machine: bool,
+}
+
+/// What the [guards](crate::guards) need to know of a host.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct KnownHost {
+    pub(crate) config: ConfigVersion,
+    /// Whether its version keeps copies of guards.
+    pub(crate) keeps_guards: bool,
 }
 
 /// The options of the routes of one host, by their positions.
@@ -166,6 +178,10 @@ impl ProxyState {
         near
     }
 
+    pub(crate) fn known_hosts(&self) -> impl Iterator<Item = &KnownHost> {
+        self.known_hosts.values()
+    }
+
     /// The services that routes name.
     fn routed_services(&self) -> BTreeSet<&String> {
         let options = self.route_options.values();
@@ -266,13 +282,18 @@ impl ProxyState {
             last.map(|last| &last.section)
         };
         let (mut host, options) = host_routes(view, node, last_valid).unzip();
+        let is_valid = host.as_ref().is_none_or(|host| host.error.is_none());
+        match known_host(view, node, host.is_some()) {
+            Some(known) if is_valid => self.known_hosts.insert(node, known),
+            _ => self.known_hosts.remove(&node),
+        };
         if host.is_some() && is_down(view, node) {
             self.down_hosts.insert(node);
         } else if self.down_hosts.contains(&node) {
             self.down_hosts.remove(&node);
         }
         // The last valid routes keep their options.
-        if last_valid.is_none() || host.as_ref().is_none_or(|host| host.error.is_none()) {
+        if last_valid.is_none() || is_valid {
             match options.filter(|options| *options != HostOptions::default()) {
                 Some(options) => self.route_options.insert(node, options),
                 None => self.route_options.remove(&node),
@@ -316,6 +337,35 @@ impl ProxyState {
     }
 }
 
+/// `None` if this proxy cannot tell that a missing route was removed by an edit: the host has lost its
+/// role, or its routes are private to another ship.
+fn known_host(view: &View, node: NodeId, has_routes: bool) -> Option<KnownHost> {
+    let member = view.cluster_state.host(node)?;
+    let config = config_of(view, node)?;
+    let has_no_routes = || {
+        config.section(&HostSection::kind()).is_some()
+            && !is_private_to_other_ship(view, member, config)
+    };
+    (has_routes || has_no_routes()).then(|| KnownHost {
+        config: ConfigVersion {
+            host: member.name.clone(),
+            joined: member.first_joined.0,
+            node: config.node,
+            seq: config.seq,
+        },
+        keeps_guards: member.features.iter().any(|name| name.as_str() == V0_2_0),
+    })
+}
+
+/// The current config of a host, or its last one if it is down.
+fn config_of(view: &View, node: NodeId) -> Option<&HostConfig> {
+    let signed = view
+        .configs
+        .get(&node)
+        .or_else(|| view.last_configs().get(&node))?;
+    Some(&signed.config)
+}
+
 /// Whether a host cannot change its routes now. A restart that it has announced does not count.
 fn is_down(view: &View, node: NodeId) -> bool {
     let is_silent = !view.is_reachable(node) || view.has_failed(node);
@@ -350,11 +400,7 @@ fn host_routes(
     // A host that is down keeps its routes. Otherwise, their requests would reach a wildcard, a
     // shorter path or a conflicting route.
     let member = view.cluster_state.host(node)?;
-    let config = &view
-        .configs
-        .get(&node)
-        .or_else(|| view.last_configs().get(&node))?
-        .config;
+    let config = config_of(view, node)?;
     let section = config.section(&HttpSection::kind())?;
     if is_private_to_other_ship(view, member, config) {
         return None;
@@ -474,6 +520,7 @@ impl Role for Nginx {
                 .keys()
                 .chain(view.last_configs().keys())
                 .chain(last.hosts.keys())
+                .chain(last.known_hosts.keys())
                 .collect();
             for node in nodes {
                 state.update_host(view, *node);

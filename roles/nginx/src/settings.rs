@@ -60,9 +60,6 @@ pub struct Exclusions {
     pub refused: RefusedRoutes,
     /// The files of each certificate that a route names, or why they are not usable.
     pub certificates: BTreeMap<String, Result<Certificate, String>>,
-    /// Whether the operator's own files set the size of nginx's hash table of server names. nginx
-    /// refuses a second value.
-    pub server_names_hash: bool,
 }
 
 impl Exclusions {
@@ -71,7 +68,7 @@ impl Exclusions {
         &self,
         claim: &Claim<'_>,
     ) -> Option<(&String, &Result<Certificate, String>)> {
-        certificate_entry(&self.certificates, claim.certificate()?, claim.name)
+        certificate_entry(&self.certificates, claim.certificate?, claim.name)
     }
 }
 

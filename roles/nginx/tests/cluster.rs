@@ -1,11 +1,10 @@
-//! A proxy and its hosts, without nodes and without nginx.
+//! Proxies and their hosts, without nodes and without nginx.
 
-use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_nginx::internal::missing_records;
-use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyState};
-use hivemind_sections::internal::{Moment, RouteHistory};
+use hivemind_nginx::internal::{Guards, configure};
+use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyState};
+use hivemind_sections::internal::{MissingRecords, Moment, RouteHistory};
 use hivemind_types::ids::{Index, Seq};
 use hivemind_types::keys::Signature;
 use hivemind_types::role::Role as _;
@@ -21,9 +20,58 @@ use serde_json::{Value, json};
 /// The proxy `h1`, and the hosts `h2` to `h4`, which have joined in this order.
 pub(crate) struct Cluster {
     pub(crate) view: View,
-    state: ProxyState,
+    pub(crate) state: ProxyState,
     pub(crate) settings: ConfigSettings,
     pub(crate) now: Moment,
+    /// They all have the view of `h1`. The first one has all files, and always runs.
+    pub(crate) proxies: Vec<Proxy>,
+}
+
+/// What one proxy has on its disk.
+#[derive(Clone, Default)]
+pub(crate) struct Proxy {
+    pub(crate) guards: Guards,
+    /// A certificate or an include.
+    pub(crate) missing_file: &'static str,
+    pub(crate) is_stopped: bool,
+}
+
+impl Proxy {
+    /// The data of its template, its problems, and the records that hosts lack.
+    pub(crate) fn follow(
+        &mut self,
+        state: &ProxyState,
+        settings: &ConfigSettings,
+    ) -> (Value, Vec<String>, MissingRecords) {
+        let certificate = |name: &str| {
+            let files = Certificate {
+                certificate: name.into(),
+                key: name.into(),
+            };
+            let is_missing = name == "lost" || name == self.missing_file;
+            (
+                name.to_owned(),
+                if is_missing {
+                    Err(String::new())
+                } else {
+                    Ok(files)
+                },
+            )
+        };
+        let exclusions = Exclusions {
+            certificates: ["good", "other", "lost"].map(certificate).into(),
+            ..Exclusions::default()
+        };
+        let mut includes = vec![
+            ("staff", "deny all;"),
+            ("vpn", "deny all;"),
+            ("files", "root /srv;"),
+        ];
+        includes.retain(|(name, _)| *name != self.missing_file);
+        let (config, problems, missing) =
+            configure(state, &mut self.guards, settings, &exclusions, &includes);
+        (json!(config), problems, missing)
+    }
 }
 
 pub(crate) fn member(number: u64) -> MemberInfo {
@@ -34,15 +82,21 @@ pub(crate) fn member(number: u64) -> MemberInfo {
     }
 }
 
-/// A section with routes of the form `NAME PATH SERVICE [CERTIFICATE]`.
+/// A section with routes of the form `NAME PATH SERVICE [CERTIFICATE] [+INCLUDE]`.
 pub(crate) fn http(routes: &[&str]) -> Vec<u8> {
-    let route = |text: &&str| {
-        let words: Vec<&str> = text.split(' ').collect();
-        json!({ "names": [words[0]], "path": words[1], "service": words[2], "certificate": words.get(3) })
-    };
-    json!({ "routes": routes.iter().map(route).collect::<Vec<_>>() })
-        .to_string()
-        .into()
+    let mut section = json!({});
+    let mut list = Vec::new();
+    for (position, text) in routes.iter().enumerate() {
+        let mut words: Vec<&str> = text.split(' ').collect();
+        if let Some(include) = words.pop_if(|word| word.starts_with('+')) {
+            section["extensions"][position.to_string()] =
+                json!({ "service": words[2], "include": include[1..] });
+            words[2] = "needs-newer-proxy";
+        }
+        list.push(json!({ "names": [words[0]], "path": words[1], "service": words[2], "certificate": words.get(3) }));
+    }
+    section["routes"] = list.into();
+    section.to_string().into()
 }
 
 impl Cluster {
@@ -60,6 +114,7 @@ impl Cluster {
             state: Nginx.desired(&view),
             view,
             settings,
+            proxies: vec![Proxy::default()],
             now: Moment {
                 index: 10,
                 time: 1000,
@@ -85,15 +140,18 @@ impl Cluster {
     /// The host also runs the services of its routes, except `typo`.
     pub(crate) fn publish_section(&mut self, host: u64, section: Vec<u8>) {
         let parsed: Value = serde_json::from_slice(&section).unwrap();
-        let routes = parsed["routes"]
-            .as_array()
-            .unwrap()
-            .iter()
-            .filter(|route| route["service"] != "typo");
+        let routes = parsed["routes"].as_array().unwrap().iter().enumerate();
         let services: Vec<Value> = routes
+            .map(|(position, route)| {
+                &parsed["extensions"]
+                    .get(position.to_string())
+                    .unwrap_or(route)["service"]
+            })
+            .filter(|service| *service != "typo")
             .zip(80..)
-            .map(|(route, port)| json!({ "name": route["service"], "port": port }))
+            .map(|(service, port)| json!({ "name": service, "port": port }))
             .collect();
+        let last = self.view.configs.get(&id(host));
         let sections = vec![
             Section {
                 kind: kind("host"),
@@ -112,7 +170,7 @@ impl Cluster {
         ];
         let config = HostConfig {
             node: id(host),
-            seq: Seq(1),
+            seq: Seq(last.map_or(0, |last| last.config.seq.0) + 1),
             sections,
         };
         self.view.configs.insert(
@@ -162,22 +220,33 @@ impl Cluster {
         self.update(host);
     }
 
-    /// The hosts record what the proxy tells them. A record can let a host add paths, which need
+    /// The hosts record what the proxies tell them. A record can let a host add paths, which need
     /// records too, but that must end.
     pub(crate) fn record_uses(&mut self) {
-        for _ in 0..3 {
-            let missing = missing_records(&self.state, &self.settings);
+        for _ in 0..5 {
+            let missing: Vec<_> = self.follow().into_iter().flatten().collect();
             if missing.is_empty() {
                 return;
             }
-            for (name, uses) in missing {
+            for (name, records) in missing {
                 let host: u64 = name.as_str()[1..].parse().unwrap();
                 let last = &self.view.configs[&id(host)].config.sections[1].body;
-                let section = RouteHistory::record(last, &uses, self.now, SECTION_LIMIT).unwrap();
-                self.publish_section(host, section);
+                let section =
+                    RouteHistory::record(last, &records, self.now, SECTION_LIMIT).unwrap();
+                if *last != section {
+                    self.publish_section(host, section);
+                }
             }
         }
-        panic!("the proxy keeps asking for records");
+        panic!("a proxy keeps asking for records");
+    }
+
+    /// Lets the running proxies see the state. Returns the records that each asks for.
+    pub(crate) fn follow(&mut self) -> Vec<MissingRecords> {
+        let running = self.proxies.iter_mut().filter(|proxy| !proxy.is_stopped);
+        running
+            .map(|proxy| proxy.follow(&self.state, &self.settings).2)
+            .collect()
     }
 
     pub(crate) fn update(&mut self, host: u64) {
@@ -186,6 +255,7 @@ impl Cluster {
             ..ViewChanges::default()
         };
         self.state = Nginx.update(&self.view, &changed, &self.state);
+        self.follow();
     }
 
     #[track_caller]
@@ -199,46 +269,30 @@ impl Cluster {
     /// there is none. A proxy that has just started must agree.
     #[track_caller]
     pub(crate) fn served(&self) -> (Vec<String>, Vec<String>) {
-        let files = |name: &str| {
-            (
-                name.to_owned(),
-                Ok(Certificate {
-                    certificate: name.into(),
-                    key: name.into(),
-                }),
-            )
-        };
-        let certificates = [
-            files("good"),
-            files("other"),
-            ("lost".to_owned(), Err(String::new())),
-        ]
-        .into();
-        let exclusions = Exclusions {
-            certificates,
-            ..Exclusions::default()
-        };
         let [running, started] = [&self.state, &Nginx.desired(&self.view)].map(|state| {
-            let (config, problems) = ProxyConfig::with_near_routes(
-                &state.data(),
-                &state.near_routes(),
-                &self.settings,
-                &exclusions,
-                Path::new("/"),
-            );
+            let (config, problems, _) = self.proxies[0].clone().follow(state, &self.settings);
             let mut found = Vec::new();
-            for server in json!(config)["servers"].as_array().unwrap() {
+            for server in config["servers"].as_array().unwrap() {
                 for location in server["locations"].as_array().unwrap() {
-                    let service = if location["target"] == "none" {
+                    let include = location["include"].as_object();
+                    let target = if include.is_some() {
+                        &location["include"]
+                    } else {
+                        location
+                    };
+                    let service = if target["target"] == "none" {
                         &json!("503")
                     } else {
-                        &location["service"]
+                        &target["service"]
                     };
+                    let include =
+                        json!(include.map(|_| format!("+{}", target["name"].as_str().unwrap())));
                     let words = [
                         &server["name"],
                         &location["path"],
                         service,
                         &server["certificate"]["key"],
+                        &include,
                     ];
                     found.push(
                         words

@@ -237,7 +237,7 @@ fn with_a_resolver_the_text_does_not_depend_on_addresses() {
     let one = with(&[("web", "10.0.0.1:8080")]);
     assert!(
         one.contains("resolver 127.0.0.1:5300 10.0.0.9:53 ")
-            && one.contains("\"web.service.hive:8080\"")
+            && one.contains("http://web.service.hive:8080$")
             && !one.contains("upstream hivemind_"),
         "{one}"
     );

@@ -4,6 +4,8 @@
 
 mod cluster;
 mod configuration;
+mod guard_stories;
+mod guards;
 mod incremental_updates;
 mod local_addresses;
 mod ownership;

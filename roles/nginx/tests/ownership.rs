@@ -48,7 +48,7 @@ fn a_host_that_is_down_keeps_its_names_paths_and_certificates_until_it_is_evicte
 fn an_older_member_gains_no_name_or_path_until_the_owner_removes_it() {
     let mut cluster = Cluster::new();
     cluster.publish(4, &["a.org / web"]);
-    cluster.publish(3, &["a.org / web", "a.org /api/ api"]);
+    cluster.publish(3, &["a.org /api/ api"]);
     // After an event, not even the time matters.
     cluster.now = Moment { index: 11, time: 0 };
     cluster.publish(2, &["a.org / shop"]);
@@ -59,6 +59,19 @@ fn an_older_member_gains_no_name_or_path_until_the_owner_removes_it() {
     cluster.publish(4, &[]);
     cluster.publish(4, &["a.org / web"]);
     cluster.expect(&["a.org / shop"], 1);
+}
+
+#[test]
+fn each_host_whose_route_is_in_use_adds_a_path_and_keeps_it() {
+    let mut cluster = Cluster::new();
+    cluster.publish(2, &["a.org / web"]);
+    cluster.publish(3, &["a.org / web"]);
+    cluster.publish(4, &["a.org / shop", "a.org /login shop"]);
+    cluster.record_uses();
+    cluster.publish(3, &["a.org / web", "a.org /api/ api"]);
+    cluster.record_uses();
+    cluster.publish(2, &["a.org / web", "a.org /api/ web"]);
+    cluster.expect(&["a.org / web", "a.org /api/ api"], 3);
 }
 
 #[test]

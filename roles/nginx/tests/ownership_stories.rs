@@ -154,7 +154,8 @@ impl Story {
             .collect()
     }
 
-    fn check(&self, path: &str, served: Option<&str>) -> Result<(), Violation> {
+    fn check(&self, path: &str, all_served: &BTreeMap<&str, &str>) -> Result<(), Violation> {
+        let served = all_served.get(path).copied();
         let all = self.at(path);
         // A host runs the services of its routes.
         let works = |(host, route): &(&Host, &Route)| !host.is_down && route.service != "typo";
@@ -192,7 +193,15 @@ impl Story {
         let has_path = |host: &Host| host.routes.values().any(|route| route.has_served_path);
         let has_joined = |host: &Host| {
             let mut routes = host.routes.iter();
-            routes.any(|(path, route)| self.in_use.get(path) == Some(&route.service))
+            routes.any(|(path, route)| {
+                // An owner can also change its route to that of another host.
+                let is_of_owner = |(owner, other): &(&Host, &Route)| {
+                    owner.has_served_name && other.service == route.service
+                };
+                let is_adopted = all_served.get(path) == Some(&route.service)
+                    && self.at(path).iter().any(is_of_owner);
+                is_adopted || self.in_use.get(path) == Some(&route.service)
+            })
         };
         let is_of_stranger =
             !(winners.iter()).any(|(host, _)| host.has_served_name || has_joined(host));
@@ -261,7 +270,7 @@ impl Story {
             let served = self.served();
             self.log.push(format!("    {served:?}"));
             for path in PATHS {
-                self.check(path, served.get(path).copied())?;
+                self.check(path, &served)?;
             }
             self.remember(served);
         }

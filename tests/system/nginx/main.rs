@@ -343,8 +343,8 @@ async fn a_path_that_nginx_refuses_keeps_its_name_and_harms_no_other_path() {
     let fixture = Fixture::new().await;
     let one = Backend::start("one");
     let template = hivemind_nginx::DEFAULT_TEMPLATE.replace(
-        "proxy_http_version 1.1;",
-        "{{ 'nonsense;' if location.path == '/bad' }}",
+        "{{ module }}_next_upstream_tries {{ target.tries }};",
+        "{{ 'nonsense;' if location.path == '/bad' }}\n",
     );
     let routes = [route("a.org", "/bad", "web"), route("a.org", "/", "web")];
     let data = ProxyData {

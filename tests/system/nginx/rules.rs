@@ -179,7 +179,7 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
             "\nx-forwarded-proto: https\n".to_owned(),
         ],
         false => [
-            "\nx-forwarded-for: 192.0.2.7, 127.0.0.1\n".to_owned(),
+            "\nx-forwarded-for: 127.0.0.1\n".to_owned(),
             format!("\nx-forwarded-proto: {scheme}\n"),
         ],
     };
@@ -260,7 +260,7 @@ fn check_rules(branch: Branch, at: SocketAddr, folder: &Path, nginx: &str) {
             let status = if branch.trusts_client {
                 "http/1.1 200"
             } else {
-                "http/1.1 308"
+                "http/1.1 421"
             };
             check(
                 &format!("tls.org{path}"),

@@ -1,7 +1,10 @@
+import threading
 from collections.abc import Iterator
+from http.server import ThreadingHTTPServer
 
 import pytest
 
+from echo_site import ECHO_PORT, Echo
 from proxies import Proxies
 
 
@@ -9,3 +12,11 @@ from proxies import Proxies
 def proxies() -> Iterator[Proxies]:
     with Proxies() as started:
         yield started
+
+
+@pytest.fixture(scope="session")
+def echo() -> Iterator[None]:
+    with ThreadingHTTPServer(("", ECHO_PORT), Echo) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield
+        server.shutdown()

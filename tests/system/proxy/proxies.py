@@ -8,8 +8,11 @@ import signal
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
+
 from harness import Answer, Cluster, Node, run, send, until
 from harness.nginx import DEBIAN_NGINX, Nginx, start_nginx
+from harness.programs import CommandError
 
 REPOSITORY = Path(__file__).parents[3]
 PROGRAMS = [DEBIAN_NGINX, *(REPOSITORY / f"target/conda/envs/nginx-{age}/sbin/nginx" for age in ("oldest", "newest"))]
@@ -75,6 +78,13 @@ class Proxies(Cluster):
             proxy.node.publish("web", text + route(mark, service="none"))
         for proxy in self.all:
             proxy.wait_for(marks)
+
+
+def refusal(node: Node, *arguments: str) -> str:
+    """The output of a command that must fail."""
+    with pytest.raises(CommandError) as failure:
+        node.hivemind(*arguments)
+    return failure.value.stdout + failure.value.stderr
 
 
 def instances(*ports: int, more: str = "") -> str:

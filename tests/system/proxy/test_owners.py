@@ -8,6 +8,7 @@ import pytest
 from harness import Cluster, Node, send, until
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
+from proxies import refusal
 
 PORTS = {"blue": 9041, "green": 9042, "api": 9043}
 
@@ -91,3 +92,35 @@ def test_the_first_host_neither_blocks_a_switch_while_it_is_down_nor_undoes_it(s
     until(lambda: shop.get("returned.test", "/") == "api")
     assert shop.get("b.test", "/") == "green"
     assert "update the host file on b1" in str(shop.reasons("b.test")["blue"])
+
+
+def test_a_guarded_path_keeps_its_last_publisher_and_without_it_is_closed_until_it_is_released(shop: Shop) -> None:
+    def guard(proxy: Node) -> None:
+        (proxy.folder / "nginx/includes").mkdir(exist_ok=True)
+        (proxy.folder / "nginx/includes/staff.conf").write_text("deny all;")
+
+    site = route("c.test", "/", "blue")
+    guard(shop.first)
+    other = shop.host("c1", site)
+    publisher = shop.host("c2", site + route("c.test", "/admin/", "blue") + 'include = "staff"\n')
+    until(lambda: shop.get("c.test", "/admin/") == "403")
+    shop.wait_for_record(other, '"name":"staff"')
+    for command in (["leave"], ["evict"], ["member", "delete"]):
+        assert "only c2 publishes the include of c.test/admin/" in refusal(shop.first, *command, "c2", "--yes")
+    assert "remove its `include`" in refusal(shop.first, "routes", "release", "c.test/admin/")
+
+    publisher.program.kill()
+    shop.first.hivemind("member", "delete", "c2", "--yes", "--allow-outage")
+    later = shop.proxy("proxy3")
+    guard(later)
+    shop.admit(later)
+    with shop.first.stopped():
+        pass
+    until(lambda: shop.get("c.test", "/", later) == "blue")
+    until(lambda: all("`hivemind routes release c.test/admin/`" in shop.first.hivemind(listing) for listing in ("routes", "problems")))
+    for proxy in (shop.first, later):
+        assert [shop.get("c.test", path, proxy) for path in ("/", "/admin", "/admin/", "/Admin/")] == ["blue", "503", "503", "404"]
+
+    assert "without the include staff" in shop.first.hivemind("routes", "release", "c.test/admin/")
+    assert [shop.get("c.test", "/admin/", proxy) for proxy in (shop.first, later)] == ["blue", "blue"]
+    shop.wait_for_record(other, '"is_released":true')

@@ -1,112 +1,22 @@
-"""`include`, `redirect` and `buffering`, and the header X-Real-IP, with each version of nginx."""
+"""`include` and `redirect`, with each version of nginx."""
 
 import contextlib
-import http.client
 import json
 import os
 import re
-import shutil
-import socket
-import ssl
 import threading
 import time
-from collections.abc import Iterator
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
 import pytest
 
-from harness import Answer, send, until
-from proxies import Proxies, Proxy, instances, issue_certificate, route
+from echo_site import ECHO_PORT, PASSWORD, SITE, certify, connect, get, problems, publish, save, wait_for_status, with_include
+from harness import until
+from proxies import Proxies, instances, refusal, route
 
-ECHO_PORT = 9030
-GUNICORN_PORT = 9031
-SITE = "keys.test"
-#: The user `ann` with the password `secret`.
-PASSWORD = {"Authorization": "Basic YW5uOnNlY3JldA=="}
-EXPORT_BYTES = 16 << 20
-EXPORT = f"""
-def app(environ, start_response):
-    body = bytes({EXPORT_BYTES}) if environ["PATH_INFO"] == "/export" else b"ok"
-    start_response("200 OK", [("Content-Length", str(len(body)))])
-    return [body]
-"""
-
-
-class Echo(BaseHTTPRequestHandler):
-    """Responds with the request. At `…/events`, it sends one event, and keeps the stream open until the client leaves."""
-
-    def do_GET(self) -> None:
-        body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
-        self.send_response(200)
-        if self.path.endswith("/events"):
-            self.send_header("Content-Type", "text/event-stream")
-            self.end_headers()
-            self.wfile.write(b"data: " + body + b"\n\n")
-            self.rfile.read(1)
-            return
-        self.end_headers()
-        self.wfile.write(json.dumps({"path": self.path, **{name.lower(): value for name, value in self.headers.items()}}).encode())
-
-    def do_POST(self) -> None:
-        self.do_GET()
-
-    def log_message(self, *_: object) -> None:
-        pass
-
-
-@pytest.fixture(scope="module", autouse=True)
-def echo() -> Iterator[None]:
-    with ThreadingHTTPServer(("", ECHO_PORT), Echo) as server:
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        yield
-        server.shutdown()
-
-
-def save(proxies: Proxies, name: str, text: str | bytes) -> None:
-    for proxy in proxies.all:
-        directory = proxy.nginx.folder / "includes"
-        directory.mkdir(exist_ok=True)
-        (directory / "draft").write_bytes(text.encode() if isinstance(text, str) else text)
-        (directory / "draft").replace(directory / f"{name}.conf")
-
-
-def with_include(path: str, name: str, *options: str) -> str:
-    return route(SITE, *options) + f'path = "{path}"\ninclude = "{name}"\n'
-
-
-def publish(proxies: Proxies, *routes: str) -> None:
-    proxies.publish(instances(ECHO_PORT) + route(SITE) + "".join(routes))
-
-
-def get(proxy: Proxy, path: str, headers: dict[str, str] | None = None, body: bytes = b"", name: str = SITE) -> Answer:
-    return send(proxy.port, "POST" if body else "GET", path, body, {"Host": name, **(headers or {})})
-
-
-def wait_for_status(proxies: Proxies, path: str, status: int) -> None:
-    until(lambda: all(get(proxy, path).status == status and len(proxy.nginx.workers()) == 1 for proxy in proxies.all))
-
-
-def problems(proxies: Proxies, words: str) -> set[tuple[str, str]]:
-    """The reporter and the severity of each problem with these words."""
-    listed = json.loads(proxies.founder.hivemind("problems", "--json"))["problems"]
-    return {(problem["member"], problem["severity"]) for problem in listed if words in problem["message"]}
-
-
-def certify(proxies: Proxies, directory: Path, name: str) -> ssl.SSLContext:
-    certificate = issue_certificate(directory, name)
-    for proxy in proxies.all:
-        shutil.copytree(directory, proxy.nginx.folder / "certificates" / name)
-    return ssl.create_default_context(cafile=certificate)
-
-
-def connect(proxy: Proxy, name: str, tls: ssl.SSLContext | None) -> http.client.HTTPConnection:
-    connection = http.client.HTTPConnection(name)
-    connection.sock = socket.create_connection(("127.0.0.1", proxy.tls_port if tls else proxy.port), timeout=60)
-    if tls:
-        connection.sock = tls.wrap_socket(connection.sock, server_hostname=name)
-    return connection
+pytestmark = pytest.mark.usefixtures("echo")
 
 
 def test_includes_give_a_password_an_allow_list_limits_and_static_files(proxies: Proxies, tmp_path: Path) -> None:
@@ -180,28 +90,85 @@ def test_a_directive_of_the_file_wins_and_its_headers_drop_none_of_ours(proxies:
         "include includes/admin.conf;",
     ],
 )
-def test_a_missing_or_invalid_file_closes_only_its_routes_until_it_is_corrected(proxies: Proxies, text: str | None) -> None:
-    save(proxies, "admin", "allow all;")
+def test_an_invalid_edit_changes_nothing_and_a_file_that_was_never_valid_closes_only_its_routes(proxies: Proxies, text: str | None) -> None:
+    def statuses() -> set[tuple[int, ...]]:
+        paths = ["/admin", "/admin/x", "/admin/api/", "/staff", "/new/", "/new/api/", "/other/", "/"]
+        return {tuple(get(proxy, path).status for path in paths) for proxy in proxies.all}
+
+    # The copy of a file ends with the file and its routes.
+    for proxy in proxies.all:
+        (proxy.nginx.folder / "includes/new.conf").unlink(missing_ok=True)
+    save(proxies, "admin", "deny all;")
     save(proxies, "other", "add_header X-Other 1;")
-    publish(proxies, with_include("/admin/", "admin"), with_include("/staff", "admin", "buffering"), with_include("/other/", "other"))
-    wait_for_status(proxies, "/admin/", 200)
+    routes = [with_include("/admin/", "admin"), with_include("/staff", "admin", "buffering"), with_include("/other/", "other")]
+    routes += [route(SITE) + f'path = "{path}"\n' for path in ("/admin/api/", "/new/api/")]
+    publish(proxies, *routes)
     if text is None:
         for proxy in proxies.all:
             (proxy.nginx.folder / "includes/admin.conf").unlink()
     else:
         save(proxies, "admin", text)
-    wait_for_status(proxies, "/admin/", 503)
+        save(proxies, "new", text)
+    publish(proxies, *routes, with_include("/new/", "new"))
+    assert statuses() == {(403, 403, 403, 403, 503, 503, 200, 200)}
+    checked = refusal(proxies.founder, "check")
+    assert "`admin`" in checked and "`other`" not in checked, checked
+    until(lambda: len(problems(proxies, "`admin` keeps its last valid version")) == 3)
+
+
+def test_a_typo_in_an_include_costs_no_request_even_after_a_restart(proxies: Proxies) -> None:
+    proxy = proxies.all[0]
+    save(proxies, "typo", "add_header X-Version 1;")
+    publish(proxies, with_include("/typo/", "typo"))
+    reloads = proxy.nginx.reloads()
+    is_done = threading.Event()
+
+    def visit() -> Counter[tuple[int, str]]:
+        seen = Counter[tuple[int, str]]()
+        while not is_done.wait(0.005):
+            answer = get(proxy, "/typo/")
+            seen[answer.status, answer.headers["X-Version"]] += 1
+        return seen
+
+    with ThreadPoolExecutor() as pool:
+        visitor = pool.submit(visit)
+        try:
+            save(proxies, "typo", "add_haeder X-Version 2;")
+            until(lambda: ("h1", "warning") in problems(proxies, 'unknown directive "add_haeder"'))
+            assert proxy.nginx.reloads() == reloads
+            with proxy.node.stopped():
+                proxy.nginx.config.unlink()
+            until(lambda: "X-Version 1" in proxy.nginx.config.read_text())
+        finally:
+            is_done.set()
+    assert list(visitor.result()) == [(200, "1")]
+    save(proxies, "typo", "add_header X-Version 2;")
+    until(lambda: get(proxy, "/typo/").headers["X-Version"] == "2")
+
+
+def test_a_longer_path_inherits_the_rules_of_an_include_but_not_its_content(proxies: Proxies, tmp_path: Path) -> None:
+    (tmp_path / "index.html").write_text("page")
+    (tmp_path / "users").write_text("ann:{PLAIN}secret\n")
+    spa = f"root {tmp_path}; try_files $uri /index.html; expires 1d; auth_basic Staff; auth_basic_user_file {tmp_path}/users;"
+    save(proxies, "spa", spa + r" location /api/private/ { deny all; } location /docs/ { deny all; } location ~ \.bak$ { deny all; }")
+    root = f'[[http]]\nnames = ["{SITE}"]\ninclude = "spa"\n'
+    proxies.publish(instances(ECHO_PORT) + root + "".join(route(SITE) + f'path = "{path}"\n' for path in ("/api/", "/docs/search/")))
     for proxy in proxies.all:
-        statuses = [get(proxy, path).status for path in ("/admin", "/admin/x", "/staff", "/other/", "/")]
-        assert statuses == [503, 503, 503, 200, 200]
+        assert [get(proxy, path).status for path in ("/", "/api/", "/api/orders")] == [401] * 3
+        assert get(proxy, "/cart", PASSWORD).text == "page"
+        answer = get(proxy, "/api/orders", PASSWORD)
+        assert (answer.json()["path"], answer.headers["Expires"]) == ("/api/orders", None)
+        for headers in (PASSWORD, PASSWORD | {"Accept": "text/event-stream"}):
+            assert [get(proxy, path, headers).status for path in ("/api/private/", "/docs/search/x", "/api/a.bak")] == [403] * 3
 
 
 def test_a_route_that_has_worked_is_a_critical_problem_of_the_proxy_that_lacks_its_file(proxies: Proxies) -> None:
     save(proxies, "lost", "allow all;")
-    publish(proxies, with_include("/lost/", "lost"), with_include("/new/", "new"))
-    (proxies.all[1].nginx.folder / "includes/lost.conf").unlink()
+    publish(proxies, with_include("/lost/", "lost"), with_include("/never/", "never"))
+    for file in ("conf.d/hivemind.includes/lost", "includes/lost.conf"):
+        (proxies.all[1].nginx.folder / file).unlink()
     until(lambda: problems(proxies, "include `lost`") == {("h2", "critical")})
-    until(lambda: problems(proxies, "include `new`") == {(f"h{number}", "warning") for number in (1, 2, 3)})
+    until(lambda: problems(proxies, "include `never`") == {(f"h{number}", "warning") for number in (1, 2, 3)})
     listed = proxies.all[2].node.hivemind("routes", SITE)
     assert re.search(rf"(?m)^{SITE}/lost/ +web, include lost +1 of 1 +h1 +2 of 3$", listed), listed
     assert f"{SITE}/lost/ to web, include lost is not served by h2: " in listed
@@ -270,39 +237,8 @@ def test_a_redirect_keeps_path_and_query_over_http_and_https(proxies: Proxies, t
     assert all(one["certificate_expires_ms"] > time.time() * 1000 for one in listed["proxies"])
 
 
-def test_an_instance_gets_the_address_of_the_client_as_x_real_ip(proxies: Proxies) -> None:
-    publish(proxies)
+def test_a_redirect_never_leads_to_the_url_of_the_visitor(proxies: Proxies) -> None:
+    proxies.publish('[[http]]\nnames = ["*.loop.test"]\nredirect = "https://www.loop.test"\n')
     for proxy in proxies.all:
-        assert get(proxy, "/", {"X-Real-IP": "198.51.100.7"}).json()["x-real-ip"] == "127.0.0.1"
-        assert get(proxy, "/", {"X-Real-IP": "198.51.100.7", "X-Forwarded-For": "192.0.2.5"}).json()["x-real-ip"] == "192.0.2.5"
-
-
-def test_an_event_arrives_through_a_route_with_buffering_while_its_stream_is_open(proxies: Proxies, tmp_path: Path) -> None:
-    tls = certify(proxies, tmp_path, "events.test")
-    secure = route("events.test", "buffering") + 'certificate = "events.test"\n'
-    proxies.publish(instances(ECHO_PORT) + route(SITE, "buffering") + secure)
-    for proxy in proxies.all:
-        for name, context in [(SITE, None), ("events.test", tls)]:
-            with contextlib.closing(connect(proxy, name, context)) as connection:
-                connection.request("POST", "/events", b"hello", {"Accept": "text/event-stream"})
-                assert connection.getresponse().readline() == b"data: hello\n"
-
-
-def test_twelve_slow_downloads_complete_and_hold_no_worker_of_gunicorn(proxies: Proxies, tmp_path: Path) -> None:
-    (tmp_path / "export.py").write_text(EXPORT)
-    gunicorn = proxies.spawn("gunicorn", "gunicorn", f"--bind=0.0.0.0:{GUNICORN_PORT}", "export:app", cwd=tmp_path)
-    until(lambda: send(GUNICORN_PORT, "GET", "/").text == "ok")
-    proxies.publish(instances(GUNICORN_PORT) + route(SITE, "buffering"))
-
-    def begin(proxy: Proxy) -> http.client.HTTPResponse:
-        connection = connect(proxy, SITE, None)
-        connection.request("GET", "/export", headers={"Connection": "close"})
-        return connection.getresponse()
-
-    # These clients read nothing until the only worker has served further requests.
-    with ThreadPoolExecutor(12) as clients:
-        downloads = list(clients.map(begin, proxies.all * 4))
-    assert [get(proxy, "/").text for proxy in proxies.all] == ["ok"] * 3
-    assert [len(download.read()) for download in downloads] == [EXPORT_BYTES] * 12
-    assert gunicorn.log.read_text().count("Booting worker") == 1, "gunicorn has killed a worker that was held"
-    gunicorn.process.terminate()
+        visits = [("old.loop.test", "https"), ("www.loop.test", "http"), ("www.loop.test", "https")]
+        assert [get(proxy, "/", {"X-Forwarded-Proto": scheme}, name=name).status for name, scheme in visits] == [308, 308, 503]

@@ -39,6 +39,9 @@ pub struct ActionBody {
     /// Only for evictions: whether the join token that admitted the host stays valid. By default, it is revoked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keep_token: bool,
+    /// Only for a removal: also remove the last host that publishes a path with an include. That path then gets the status 503.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allow_outage: bool,
 }
 
 /// The optional body when a host is drained.

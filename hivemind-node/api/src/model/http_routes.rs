@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::ActionOutcome;
+
 /// The HTTP routes whose server names include a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
@@ -106,6 +108,59 @@ pub struct ProxyRouteStates {
     pub error: Option<String>,
     /// The routes that the proxy knows.
     pub routes: Vec<ProxyRouteState>,
+    /// The includes and certificates that it keeps in force, even if their hosts are gone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guards: Vec<ProxyGuard>,
+}
+
+/// An include at a path, or a certificate on which other hosts of a server name rely.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ProxyGuard {
+    /// The server name.
+    pub server_name: String,
+    /// The path of an include, without escapes. Missing for a certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// The name of the include or the certificate.
+    pub name: String,
+    /// The first few hosts that publish it.
+    pub publishers: Vec<String>,
+    /// Whether the server name would be served without these hosts.
+    pub has_other_hosts: bool,
+    /// If no host publishes it: what clients get, and what to do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+}
+
+impl ProxyGuard {
+    /// What it protects: `example.org/admin/`, or `example.org` for a certificate.
+    pub fn route(&self) -> String {
+        format!(
+            "{}{}",
+            self.server_name,
+            self.path.as_deref().unwrap_or_default()
+        )
+    }
+}
+
+/// Ends a protection that no host publishes any more.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReleaseRouteBody {
+    /// The server name and path of an include: `example.org/admin/`. For a certificate, only the
+    /// server name.
+    pub route: String,
+}
+
+/// The result of releasing a route.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ReleaseRouteResult {
+    /// Whether it was released, or the request only checked.
+    pub outcome: ActionOutcome,
+    /// The protection that has ended.
+    pub guard: ProxyGuard,
+    /// The proxies that have not responded. They may keep the protection.
+    pub unreached_proxies: Vec<String>,
 }
 
 /// What the proxy of one node does with one route.

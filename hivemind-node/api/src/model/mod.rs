@@ -84,8 +84,8 @@ pub use host_services::{
     ServiceBody, ServiceChangeResult, ServiceCheck, ServiceRegistration,
 };
 pub use http_routes::{
-    HttpRouteList, ListedRoute, ProxyRoute, ProxyRouteState, ProxyRouteStates, ProxyRoutes,
-    RouteOnProxy,
+    HttpRouteList, ListedRoute, ProxyGuard, ProxyRoute, ProxyRouteState, ProxyRouteStates,
+    ProxyRoutes, ReleaseRouteBody, ReleaseRouteResult, RouteOnProxy,
 };
 pub use listeners::{HostListeners, Listeners, OutdatedProxy};
 pub use located::Located;

@@ -21,7 +21,7 @@ use super::drain_checks::{Lookup, refuse_outage, remaining_drains};
 use super::drain_wait::wait_for_clients;
 use super::host_versions::HostVersions;
 use super::member_lookup::{find_host, name_or_own};
-use super::removal::evict;
+use super::removal::{RemovalArgs, evict};
 use super::role_list::{
     EPHEMERAL, REGIONS, SITE, describe_roles, region_of, regions_in, roles_in, table_with_regions,
 };
@@ -52,9 +52,9 @@ pub enum MemberSubcommand {
         /// Host to remove
         #[arg(value_parser = NodeName::new)]
         name: NodeName,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
+        /// The confirmations.
+        #[command(flatten)]
+        args: RemovalArgs,
     },
     /// Change a host's permissions: its roles, its site, whether it may vote, and its access to
     /// records. Its settings decide which of these it uses
@@ -129,7 +129,7 @@ pub(crate) async fn run(
     match subcommand {
         MemberSubcommand::List(args) => list(client, args, printer).await,
         MemberSubcommand::Show { name } => show(client, name, printer).await,
-        MemberSubcommand::Delete { name, yes } => evict(client, name, true, *yes, printer).await,
+        MemberSubcommand::Delete { name, args } => evict(client, name, true, *args, printer).await,
         MemberSubcommand::Set(args) if args.ensure.is_on => {
             args.ensure
                 .run(client, printer, async || plan(client, args).await)

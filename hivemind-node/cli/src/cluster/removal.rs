@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use clap::Args;
 use hivemind_api::model::{
     ActionBody, ActionResult, EvictedToken, HostQueues, HttpRouteList, MemberState,
 };
@@ -17,6 +18,17 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
+
+/// The options of all commands that remove a host.
+#[derive(Clone, Copy, Debug, Args)]
+pub struct RemovalArgs {
+    /// Do not ask for confirmation
+    #[arg(long)]
+    pub yes: bool,
+    /// Also remove the last host that publishes a path with an include. That path then gets the status 503
+    #[arg(long)]
+    pub allow_outage: bool,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Removal {
@@ -45,10 +57,13 @@ impl Removal {
         self,
         client: &ApiClient,
         name: &str,
-        is_confirmed: bool,
+        args: RemovalArgs,
         printer: &Printer,
     ) -> Result<ActionResult, CliError> {
-        let mut body = ActionBody::default();
+        let mut body = ActionBody {
+            allow_outage: args.allow_outage,
+            ..ActionBody::default()
+        };
         let path = match self {
             Removal::Leave => format!("/api/v1/members/{name}/leave"),
             Removal::Evict { keep_token } => {
@@ -66,7 +81,7 @@ impl Removal {
             }
             lookup.or_note("what the cluster loses with the host", printer);
         };
-        if is_confirmed {
+        if args.yes {
             let result = client.post(&path, &body).await?;
             drop(progress);
             warn();
@@ -162,11 +177,11 @@ async fn freed_server_names(client: &ApiClient, host: &str) -> Result<Option<Str
 pub(crate) async fn leave(
     client: &ApiClient,
     name: Option<&NodeName>,
-    yes: bool,
+    args: RemovalArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let name = name_or_own(client, name).await?;
-    let result = Removal::Leave.run(client, &name, yes, printer).await?;
+    let result = Removal::Leave.run(client, &name, args, printer).await?;
     printer.result(&result, |result| {
         format!("{} has left the cluster\n", member_name(&result.member))
     })
@@ -198,11 +213,11 @@ pub(crate) async fn evict(
     client: &ApiClient,
     name: &NodeName,
     keep_token: bool,
-    yes: bool,
+    args: RemovalArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
     let removal = Removal::Evict { keep_token };
-    let result = removal.run(client, name.as_str(), yes, printer).await?;
+    let result = removal.run(client, name.as_str(), args, printer).await?;
     printer.result(&result, |result| {
         format!(
             "evicted {} and revoked its key\n",

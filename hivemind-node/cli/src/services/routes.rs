@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use hivemind_api::model::{HttpRouteList, ListedRoute};
+use clap::Subcommand;
+use hivemind_api::model::{HttpRouteList, ListedRoute, ReleaseRouteBody, ReleaseRouteResult};
 use hivemind_api::text_table::table;
 use hivemind_core::internal::host_list;
 use hivemind_sections::Url;
@@ -15,11 +16,53 @@ use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
-pub(crate) async fn list(
+/// The subcommands of `hivemind routes`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum RoutesSubcommand {
+    /// Open a path whose include has lost its last publisher
+    ///
+    /// Until then, the path gets the status 503. Afterwards, the other routes of the name serve it, without that include.
+    #[command(after_help = "Example:\n  hivemind routes release www.example.org/admin/")]
+    Release {
+        /// Server name and path. Only a server name ends a certificate that has lost its last publisher
+        route: String,
+    },
+}
+
+pub(crate) async fn run(
     client: &ApiClient,
     name: Option<&str>,
+    subcommand: Option<&RoutesSubcommand>,
     printer: &Printer,
 ) -> Result<(), CliError> {
+    match subcommand {
+        None => list(client, name, printer).await,
+        Some(RoutesSubcommand::Release { route }) => release(client, route, printer).await,
+    }
+}
+
+async fn release(client: &ApiClient, route: &str, printer: &Printer) -> Result<(), CliError> {
+    let body = ReleaseRouteBody {
+        route: route.to_owned(),
+    };
+    let result: ReleaseRouteResult = client.post("/api/v1/proxy/release", &body).await?;
+    printer.result(&result, |ReleaseRouteResult { guard, .. }| {
+        let kind = match guard.path {
+            Some(_) => "include",
+            None => "certificate",
+        };
+        format!("{route} is now served without the {kind} {}\n", guard.name)
+    })?;
+    if !result.unreached_proxies.is_empty() {
+        let proxies = host_list(result.unreached_proxies.iter().map(String::as_str));
+        printer.note(&format!(
+            "no response from {proxies}; if `hivemind problems` lists the route again later, repeat this command"
+        ));
+    }
+    Ok(())
+}
+
+async fn list(client: &ApiClient, name: Option<&str>, printer: &Printer) -> Result<(), CliError> {
     let mut list: HttpRouteList = client.get("/api/v1/http-routes").await?;
     if let Some(name) = name {
         // People paste the address from their browser.

@@ -1,4 +1,4 @@
-//! `hivemind check`: checks host files without a node.
+//! `hivemind check`: checks host files, and the includes of a proxy, without a node.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -11,8 +11,8 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_daemon::internal::mistaken_files;
 use hivemind_daemon::roles::{
-    HOST_ROLE, HostFileRules, REGISTERED_SERVICES_FILE, check as check_separate_hosts,
-    check_merged, file_rules, foreign_address, host_settings,
+    HOST_ROLE, HostFileRules, PROXY_ROLE, REGISTERED_SERVICES_FILE, check as check_separate_hosts,
+    check_includes, check_merged, file_rules, foreign_address, host_settings,
 };
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_runtime::advertised_addresses;
@@ -26,7 +26,7 @@ use crate::terminal::printer::{Printer, counted};
 /// Arguments of `hivemind check`.
 #[derive(Clone, Debug, Args)]
 pub struct CheckArgs {
-    /// Host files, or directories of host files. Default: the directory in the settings file
+    /// Host files, or directories of host files. Default: the directory in the settings file, and on a proxy the includes
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
     /// Treat all files as parts of this host, and ignore the settings file
@@ -53,7 +53,7 @@ struct CheckReport {
     warnings: Vec<String>,
 }
 
-pub(crate) fn check(
+pub(crate) async fn check(
     server: &ServerArgs,
     args: &CheckArgs,
     printer: &Printer,
@@ -72,7 +72,10 @@ pub(crate) fn check(
     } else {
         args.files.clone()
     };
-    if files.is_empty() {
+    let is_whole_machine = args.files.is_empty() && !args.each && args.host.is_none();
+    let settings = is_whole_machine.then(|| server.settings().ok()).flatten();
+    let proxy = settings.and_then(|mut settings| settings.roles.remove(PROXY_ROLE));
+    if files.is_empty() && proxy.is_none() {
         return Err(CliError::Usage(
             "pass the host files to check: this machine has no settings file with [roles.host]"
                 .to_owned(),
@@ -93,7 +96,14 @@ pub(crate) fn check(
         Some(name) => check_merged(&files, name, &rules),
         None => check_separate_hosts(&files, &rules),
     };
-    let errors = result.errors.iter().map(ToString::to_string).collect();
+    let mut errors: Vec<String> = result.errors.iter().map(ToString::to_string).collect();
+    let mut checked = result.files;
+    if let Some(proxy) = proxy {
+        let includes = check_includes(&proxy).await;
+        checked += includes.files;
+        errors.extend(includes.errors);
+        warnings.extend(includes.warning);
+    }
     let foreign = result
         .host
         .as_ref()
@@ -106,7 +116,7 @@ pub(crate) fn check(
         warnings.extend(errors_of_service(server, folder, name, &rules));
     }
     let report = CheckReport {
-        files: result.files,
+        files: checked,
         host: host.map(String::from),
         errors,
         warnings,
@@ -130,7 +140,7 @@ pub(crate) fn check(
     for warning in &report.warnings {
         printer.note(&format!("warning: {warning}"));
     }
-    if result.is_clean() {
+    if report.errors.is_empty() {
         Ok(())
     } else {
         Err(CliError::AlreadyReported)

@@ -3,12 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use hivemind_daemon::roles::{NGINX_RESPONSE_FILE, NginxFiles, serve_nginx_requests};
+use hivemind_daemon::roles::{
+    NGINX_RESPONSE_FILE, NGINX_TEMPLATE, NginxFiles, serve_nginx_requests,
+};
 
 use crate::error::CliError;
-
-/// The operator's template, if it exists.
-const TEMPLATE: &str = "/etc/nginx/hivemind.conf.j2";
 
 /// Arguments of `hivemind install-nginx`.
 #[derive(Clone, Debug, Args)]
@@ -26,7 +25,7 @@ pub struct InstallNginxArgs {
 }
 
 pub(crate) async fn install_nginx(args: &InstallNginxArgs) -> Result<(), CliError> {
-    let default_template = || Some(PathBuf::from(TEMPLATE)).filter(|path| path.exists());
+    let default_template = || Some(PathBuf::from(NGINX_TEMPLATE)).filter(|path| path.exists());
     let template = args.template.clone().or_else(default_template);
     let files = NginxFiles {
         certificates: args.certificates.clone(),

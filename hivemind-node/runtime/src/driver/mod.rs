@@ -532,8 +532,8 @@ impl DriverTask {
                     drop(response.send(self.machine.handle_input(input, now)))
                 }
                 AcceptedRequest::Query(query) => query.answer(&mut self.machine),
-                AcceptedRequest::RecordRouteUses(uses) => {
-                    let section = self.route_ages.section_with(&uses, &self.machine, now);
+                AcceptedRequest::KeepRouteRecords(records) => {
+                    let section = self.route_ages.section_with(&records, &self.machine, now);
                     // At once, so that it replaces no newer routes.
                     if let Some(AcceptedRequest::Input(input)) =
                         section.map(|section| self.pending.accept_own_section(section))

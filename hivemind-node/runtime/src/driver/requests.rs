@@ -18,7 +18,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
-use hivemind_sections::internal::RouteUse;
+use hivemind_sections::internal::HostRecords;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -39,8 +39,8 @@ pub(crate) enum Request {
         sections: Vec<Section>,
         response: oneshot::Sender<Result<Seq, PublishError>>,
     },
-    /// Records in the history of this node's HTTP routes that a proxy uses them.
-    RecordRouteUses(Vec<RouteUse>),
+    /// Adds the records of a proxy to the history of this node's HTTP routes.
+    KeepRouteRecords(HostRecords),
     Propose {
         operation: Box<ControlOperation>,
         response: oneshot::Sender<Outcome>,
@@ -166,8 +166,8 @@ pub(super) enum AcceptedRequest {
     },
     /// The driver responds to it at once.
     Query(MachineQuery),
-    /// See [`Request::RecordRouteUses`].
-    RecordRouteUses(Vec<RouteUse>),
+    /// See [`Request::KeepRouteRecords`].
+    KeepRouteRecords(HostRecords),
 }
 
 impl AcceptedRequest {
@@ -350,7 +350,9 @@ impl PendingRequests {
                     response,
                 };
             }
-            Request::RecordRouteUses(uses) => return AcceptedRequest::RecordRouteUses(uses),
+            Request::KeepRouteRecords(records) => {
+                return AcceptedRequest::KeepRouteRecords(records);
+            }
             Request::Query(query) => return AcceptedRequest::Query(query),
         };
         self.senders.insert(id, (sender, self.now));

@@ -6,7 +6,7 @@ use hivemind_core::machine::Machine;
 use hivemind_core::time::Now;
 use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_core::wire::host_config::{CONFIG_LIMIT, Section};
-use hivemind_sections::internal::{Moment, RouteHistory, RouteUse};
+use hivemind_sections::internal::{HostRecords, Moment, RouteHistory};
 use hivemind_sections::{HttpSection, Section as _};
 
 /// Dates the routes of this node.
@@ -50,13 +50,13 @@ impl RouteAges {
     /// The section to publish again, if a proxy has sent records that its history lacks.
     pub(super) fn section_with(
         &mut self,
-        uses: &[RouteUse],
+        records: &HostRecords,
         machine: &Machine,
         now: Now,
     ) -> Option<Section> {
         let last = machine.own_section(&HttpSection::kind())?;
         self.written = moment(machine, now);
-        let body = RouteHistory::record(&last, uses, self.written, SECTION_LIMIT)?;
+        let body = RouteHistory::record(&last, records, self.written, SECTION_LIMIT)?;
         (last != body).then(|| Section {
             kind: HttpSection::kind(),
             body: body.into(),

@@ -13,7 +13,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::target_tree::TargetProof;
-use hivemind_sections::internal::RouteUse;
+use hivemind_sections::internal::{Guard, RouteUse};
 use quinn::{Connection, RecvStream, SendStream, WriteError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -93,6 +93,10 @@ pub(crate) enum EnrollmentRequest {
     /// Record that the client, a proxy, uses these HTTP routes of this host. A proxy sends it only to
     /// a host whose config says that it keeps such records.
     RouteUses(Vec<RouteUse>),
+    /// Keep these records of the client, a proxy. Only for a host that supports `v0-2-0`.
+    RouteGuards(Vec<Guard>),
+    /// End the guard with this key on this proxy. Only voters send it.
+    ReleaseGuard(String),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -263,6 +267,14 @@ mod tests {
             .with_added_variant(
                 "EnrollmentRequest::RouteUses",
                 "an older node closes the connection",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::RouteGuards",
+                "only for hosts that support v0-2-0",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::ReleaseGuard",
+                "only for proxies that list guards",
             )
             .assert_unchanged();
     }

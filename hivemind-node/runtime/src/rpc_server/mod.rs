@@ -245,13 +245,15 @@ impl RpcServer {
             EnrollmentRequest::RegionBackup(_)
             | EnrollmentRequest::RunFile(_)
             | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
-            EnrollmentRequest::RouteUses(uses) => {
+            request @ (EnrollmentRequest::RouteUses(_)
+            | EnrollmentRequest::RouteGuards(_)
+            | EnrollmentRequest::ReleaseGuard(_)) => {
                 let client = peer_public_key(connection)
                     .and_then(|key| view.cluster_state.member_by_key(&key));
-                if client.is_some_and(|client| client.performs(route_uses::PROXY_ROLE)) {
-                    route_uses::record(&self.handle, uses).await;
+                if let Some(client) = client {
+                    route_uses::receive(&self.handle, &view, client, request).await;
                 }
-                // The proxy learns the result from the next config of this host.
+                // The client learns the result from this host's config or from its proxy.
                 EnrollmentResponse::RetryLater
             }
             EnrollmentRequest::Distrust { key, signature } => {

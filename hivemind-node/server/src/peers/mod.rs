@@ -3,5 +3,6 @@
 pub(crate) mod call;
 pub(crate) mod forwarding;
 pub(crate) mod outdated_proxies;
+pub(crate) mod proxy_states;
 pub(crate) mod selection;
 pub(crate) mod use_reports;

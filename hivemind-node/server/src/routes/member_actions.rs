@@ -19,6 +19,7 @@ use super::fault_tolerance::keep_last_working_copy;
 use super::members::{MEMBER_NAME, unknown_member};
 use super::records::queue::require_empty_queue;
 use super::refusal_error::refusal_error;
+use super::services::route_guards::keep_last_publisher;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};
@@ -90,6 +91,9 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         request.wait_for_quorum().await?;
     }
     let view = request.view()?;
+    if matches!(action, Action::Leave | Action::Evict) && !body.allow_outage {
+        keep_last_publisher(request, &view, &name).await?;
+    }
     let Some(member) = view.cluster_state.member_by_name(&name) else {
         // A request with a member id is only about that membership, which has ended.
         let admitted = if body.id.is_none() {

@@ -54,6 +54,7 @@ static RESOURCES: &[&[Route]] = &[
     status::health::ROUTES,
     services::host_services::ROUTES,
     services::route_list::ROUTES,
+    services::route_guards::ROUTES,
     services::http_routes::ROUTES,
     services::listeners::ROUTES,
     member_actions::ROUTES,

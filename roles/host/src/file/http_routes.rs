@@ -23,13 +23,15 @@ const KEYS: &[&str] = &[
     // string: The name of the service. Required, unless the route has `include` or `redirect`.
     "service",
     // string: The name of a file of nginx directives on the proxies, without `.conf`. It applies to
-    // this route, for example to require a password.
+    // this route and the paths below it, for example to require a password.
     "include",
     // string: Respond with 308 and this URL, followed by the path and query of the request.
     "redirect",
-    // string: `auto` for an automatic certificate, or the name of your own on the proxies. HTTP is then redirected to HTTPS.
-    // Default: plain HTTP.
+    // string: `auto` for an automatic certificate, or the name of your own on the proxies. It applies to all paths
+    // of the server name. Default: that of the name's other routes, or else plain HTTP.
     "certificate",
+    // boolean: Redirect HTTP to HTTPS if the server name has a certificate. Default: `true`.
+    "https_redirect",
     // table of strings: At most 32 response headers. They replace the instance's headers of the
     // same name, except `Set-Cookie`.
     "headers",
@@ -43,7 +45,7 @@ const KEYS: &[&str] = &[
     // boolean: Proxy gRPC calls. Requires `certificate`. Default: `false`.
     "grpc",
     // boolean: Buffer responses, so that a slow client holds no worker of the instance. Default:
-    // `false`.
+    // `true`.
     "buffering",
 ];
 const EXAMPLE: &str =
@@ -156,17 +158,15 @@ fn check_redirect_loop(
 }
 
 fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions {
-    let mut is_on = |key, example| {
-        table
-            .optional(key)
-            .and_then(|field| field.boolean(example, errors))
-            == Some(true)
-    };
+    let mut flag = |key, example| table.optional(key)?.boolean(example, errors);
     let mut options = RouteOptions::default();
-    options.keepalive = is_on("keepalive", "`keepalive = true`");
-    options.sticky = is_on("sticky", "`sticky = true`");
-    options.grpc = is_on("grpc", "`grpc = true`");
-    options.buffering = is_on("buffering", "`buffering = true`");
+    options.keepalive = flag("keepalive", "`keepalive = true`") == Some(true);
+    options.sticky = flag("sticky", "`sticky = true`") == Some(true);
+    options.grpc = flag("grpc", "`grpc = true`") == Some(true);
+    let buffering = flag("buffering", "`buffering = false`");
+    options.buffering = buffering == Some(true);
+    options.unbuffered = buffering == Some(false);
+    options.allows_http = flag("https_redirect", "`https_redirect = false`") == Some(false);
     if options.grpc && table.optional("certificate").is_none() {
         let example = "`certificate = \"auto\"`, because proxies accept gRPC only over TLS";
         table.error("certificate", FileProblem::MissingKey { example }, errors);

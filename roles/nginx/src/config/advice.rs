@@ -4,10 +4,9 @@ use std::collections::{BTreeSet, HashMap};
 
 use hivemind_sections::dns_names::is_in_zone;
 use hivemind_sections::internal::is_server_name_of;
-use hivemind_types::ids::NodeName;
 use hivemind_types::internal::host_list;
 
-use crate::claim::Claim;
+use crate::claim::{Claim, Standing};
 use crate::data::ProxyData;
 use crate::settings::Exclusions;
 
@@ -34,8 +33,15 @@ impl<'a> SharingAdvice<'a> {
         }
     }
 
-    pub(super) fn foreign_name(&mut self, name: &'a str, owner: &NodeName) -> &str {
+    /// `site` has all claims at the name.
+    pub(super) fn foreign_name(&mut self, site: &[Claim<'a>]) -> &str {
+        let name = site[0].name;
         self.by_name.entry(name).or_insert_with(|| {
+            let owners = site
+                .iter()
+                .filter(|claim| claim.standing != Standing::Stranger);
+            let owners = BTreeSet::from_iter(owners.map(|claim| claim.host.host.as_str()));
+            let owners = host_list(owners.into_iter());
             let rule = rule_for(self.data, name);
             let share = if rule.len() <= MAX_RULE {
                 format!("add \"{rule}\"")
@@ -43,8 +49,9 @@ impl<'a> SharingAdvice<'a> {
                 "add a rule with patterns for all hosts that `hivemind routes` lists".to_owned()
             };
             format!(
-                "the server name belongs to {owner}; publish the route there too, or {share} to \
-                 `roles.nginx.publishers`. If {owner} is gone, run `hivemind member delete {owner}`"
+                "the server name belongs to {owners}; publish the route there too, or {share} to \
+                 `roles.nginx.publishers`. {}",
+                how_to_free(&owners)
             )
         })
     }
@@ -89,12 +96,20 @@ impl<'c, 'a> Conflict<'c, 'a> {
         exclusions: &Exclusions,
     ) -> String {
         let Conflict { winner, hosts } = self;
-        if let Some(certificate) = claim.certificate()
+        if let Some(certificate) = claim.certificate
             && claim.content.service == winner.content.service
             && let Some((_, Err(reason))) = exclusions.certificate_of(claim)
         {
             return format!(
                 "the route of {hosts} is used, because the certificate `{certificate}` is not usable: {reason}"
+            );
+        }
+        if let Some(include) = winner.content.include
+            && claim.content.include != Some(include)
+        {
+            return format!(
+                "the route of {hosts} is used, because it has the include `{include}`; make the routes equal. {}",
+                how_to_free(hosts)
             );
         }
         if is_replaced {

@@ -6,9 +6,11 @@ use hivemind_types::ids::NodeName;
 use serde::Serialize;
 
 use super::advice::how_to_free;
+use super::lost_guards;
 use super::upstreams::{Target, Upstreams};
 use crate::claim::Claim;
-use crate::include::{Include, Includes, marker};
+use crate::include::{Include, NO_RESPONSE, marker};
+use crate::includes::Includes;
 use crate::protections::Protections;
 use crate::route_faults::Findings;
 use crate::settings::{Certificate, Exclusions, is_automatic_name};
@@ -19,7 +21,7 @@ pub(crate) struct Location {
     host: NodeName,
     pub(crate) path: String,
     /// Whether only HTTPS is allowed.
-    tls: bool,
+    pub(super) tls: bool,
     /// A route with an include or a redirect has none here. So a template that lacks these fields
     /// responds with 503.
     #[serde(flatten)]
@@ -29,7 +31,7 @@ pub(crate) struct Location {
     pub(crate) include: Option<IncludedFile>,
     /// The URL of a redirect. `None` also if the route cannot be served.
     pub(crate) redirect: Option<String>,
-    /// Whether the route names an include, even if that is not usable.
+    /// Whether the route names or inherits an include, even if that is not usable.
     #[serde(skip)]
     pub(super) has_include: bool,
 }
@@ -43,6 +45,9 @@ pub(crate) struct IncludedFile {
     directives: String,
     #[serde(skip)]
     pub(super) has_locations: bool,
+    /// Whether it is from a route with a shorter path.
+    #[serde(skip)]
+    pub(crate) is_inherited: bool,
     /// Where the requests go, unless the directives respond themselves.
     #[serde(flatten)]
     pub(crate) target: Target,
@@ -92,17 +97,19 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         }
     }
 
+    /// `enclosing` is the include of the longest shorter path that has one.
     pub(super) fn location(
         &mut self,
         claim: &Claim<'a>,
         server_certificate: Option<&Certificate>,
+        enclosing: Option<&str>,
     ) -> Location {
         let content = claim.content;
         let tls = self.tls(claim, server_certificate);
         let mut location = Location {
             host: claim.host.host.clone(),
             path: claim.path.to_string(),
-            tls: tls == Tls::Yes,
+            tls: tls == Tls::Yes && !content.options.allows_http,
             target: Target::none_with(&content.route.service, content.options),
             // The values are written in quotes.
             headers: (content.route.headers.iter())
@@ -112,7 +119,13 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             redirect: None,
             has_include: content.include.is_some(),
         };
-        if let Some(reason) = self.refusal(claim) {
+        if let Some(guard) = claim.lost_guard {
+            location.tls = tls == Tls::Yes;
+            location.headers.clear();
+            let problem = lost_guards::problem(guard);
+            self.findings
+                .set_unavailable(claim.key(), problem.clone(), Some(&problem));
+        } else if let Some(reason) = self.refusal(claim) {
             self.refuse(claim, &reason);
         } else if let Tls::Unusable(reason) = &tls {
             self.refuse(claim, reason);
@@ -121,39 +134,53 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         } else if let Some(url) = content.redirect {
             location.redirect = Some(url.to_owned());
         } else if let Some(name) = content.include {
-            location.include = self.included_file(claim, name);
+            let include = self.own_include(claim, name);
+            location.include = self.included_file(claim, name, include);
+        } else if let Some(name) = enclosing
+            && let Some(include) = self.inherited_include(claim, name).transpose()
+        {
+            location.has_include = true;
+            location.include = self.included_file(claim, name, include);
         } else if let Some(service) = content.service {
-            location.target = self.target(claim, service);
+            location.target = self.target(claim, service, true);
         }
         location
     }
 
     fn tls(&mut self, claim: &Claim<'a>, server_certificate: Option<&Certificate>) -> Tls<'a> {
-        let (name, reason) = match self.exclusions.certificate_of(claim) {
-            None => {
+        let is_inherited = claim.content.route.certificate.is_none();
+        let (name, reason) = match (self.exclusions.certificate_of(claim), server_certificate) {
+            (Some((_, Err(reason))), Some(_)) if !is_inherited => {
+                self.findings.problems.push(format!(
+                    "the route `{}` of host {} uses the certificate of its server name, because its own is not usable: {reason}",
+                    claim.key(), claim.host.host
+                ));
+                return Tls::Yes;
+            }
+            (Some((_, Ok(files))), Some(used)) if !is_inherited && files != used => {
+                self.findings.problems.push(format!(
+                    "the routes of `{}` name different certificates; the one of `{}` from host {} is not used; give all routes of a \
+                     server name the same certificate",
+                    claim.name, claim.path, claim.host.host
+                ));
+                return Tls::Yes;
+            }
+            (_, Some(_)) => return Tls::Yes,
+            (Some((name, Err(reason))), None) => (name, reason),
+            (_, None) => {
                 if !claim.is_placeholder {
                     self.findings.protections.plain_routes.insert(claim.key());
                 }
                 return Tls::No;
             }
-            Some((_, Ok(files))) => {
-                if Some(files) != server_certificate {
-                    self.findings.problems.push(format!(
-                        "the routes of `{}` name different certificates; the one of `{}` from host {} is not used; give all routes of a \
-                         server name the same certificate",
-                        claim.name, claim.path, claim.host.host
-                    ));
-                }
-                return Tls::Yes;
-            }
-            Some((name, Err(reason))) => (name, reason),
         };
         // This is also remembered before `hivemind acme enable`, which this proxy may learn of
-        // after the route.
-        if claim.asks_for_automatic_certificate() && self.former.plain_routes.contains(&claim.key())
+        // after the route. A typo in the certificate of another path takes no route down.
+        if (is_inherited || claim.asks_for_automatic_certificate())
+            && self.former.plain_routes.contains(&claim.key())
         {
             self.findings.protections.plain_routes.insert(claim.key());
-            if is_automatic_name(name) {
+            if is_inherited || is_automatic_name(name) {
                 return Tls::No;
             }
         }
@@ -188,8 +215,13 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             .set_unavailable(claim.key(), reason, Some(problem));
     }
 
-    fn included_file(&mut self, claim: &Claim<'a>, name: &str) -> Option<IncludedFile> {
-        let include = match self.usable_include(claim, name) {
+    fn included_file(
+        &mut self,
+        claim: &Claim<'a>,
+        name: &str,
+        include: Result<Include, &str>,
+    ) -> Option<IncludedFile> {
+        let include = match include {
             Ok(include) => include,
             Err(reason) => {
                 let reason = format!("the include `{name}` is not usable: {reason}");
@@ -200,33 +232,50 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
                 return None;
             }
         };
+        if let Some(reason) = self.includes.invalid_edit(name) {
+            let problem = format!(
+                "on this host, the include `{name}` keeps its last valid version: {reason}"
+            );
+            if !self.findings.problems.contains(&problem) {
+                self.findings
+                    .add_own_problem(&format!("include/{name}"), problem);
+            }
+        }
         let target = match claim.content.service {
-            Some(service) if !include.responds_itself => self.target(claim, service),
+            Some(service) if !include.responds_itself => {
+                self.target(claim, service, !include.has_resolver)
+            }
             _ => Target::of_include(),
         };
         Some(IncludedFile {
             name: name.to_owned(),
             marker: marker(name, &claim.path),
-            directives: include.directives.clone(),
+            is_inherited: claim.content.include.is_none(),
+            directives: include.directives,
             has_locations: include.has_locations,
             target,
         })
     }
 
-    fn usable_include(&self, claim: &Claim<'_>, name: &str) -> Result<&'a Include, &'a str> {
+    fn own_include(&self, claim: &Claim<'_>, name: &str) -> Result<Include, &'a str> {
         let include = self.includes.get(name, &claim.path)?;
         if claim.content.service.is_none() && !include.responds_itself {
-            return Err(
-                "it has no `root`, `alias`, `proxy_pass` or `return`; add one, or give the route a `service`",
-            );
+            return Err(NO_RESPONSE);
         }
-        Ok(include)
+        Ok(include.clone())
+    }
+
+    /// `None` if the file has no rule for this path.
+    fn inherited_include(&self, claim: &Claim<'_>, name: &str) -> Result<Option<Include>, &'a str> {
+        Ok(self.includes.get(name, &claim.path)?.below(&claim.path))
     }
 
     /// Where the requests for a service go.
-    fn target(&mut self, claim: &Claim<'a>, service: &'a str) -> Target {
+    fn target(&mut self, claim: &Claim<'a>, service: &'a str, allows_dns: bool) -> Target {
         let options = claim.content.options;
-        let target = self.upstreams.target(service, claim.is_near, options);
+        let target = self
+            .upstreams
+            .target(service, claim.is_near, options, allows_dns);
         if !target.is_none() {
             return target;
         }

@@ -5,11 +5,14 @@
 
 mod advice;
 mod backends;
+mod https_rules;
 pub(crate) mod locations;
-mod ownership;
+pub(crate) mod lost_guards;
+pub(crate) mod ownership;
 mod path_guards;
 mod second_try;
 pub(crate) mod servers;
+pub(crate) mod sites;
 pub(crate) mod upstreams;
 
 use std::net::SocketAddr;
@@ -18,11 +21,14 @@ use std::path::{Path, PathBuf};
 use hivemind_template::LazyList;
 use serde::Serialize;
 
-use self::ownership::winning_claims;
+use self::lost_guards::guarded_routes;
+use self::ownership::RouteChooser;
 use self::servers::{Server, servers};
+use self::sites::Sites;
 use self::upstreams::{Service, Upstreams};
 use crate::data::{LocalInstance, NearRoutes, ProxyData};
-use crate::include::Includes;
+use crate::http_block::HttpBlock;
+use crate::includes::Includes;
 use crate::options::{Build, ClientSettings, TemplateOptions};
 use crate::protections::Protections;
 use crate::route_faults::Findings;
@@ -53,8 +59,6 @@ pub struct ProxyConfig {
     /// The length of the longest server name, in bytes. The hash tables of nginx must have space
     /// for it.
     longest_name: usize,
-    /// Whether the operator's own files set the size of nginx's hash table of server names.
-    has_server_names_hash: bool,
     /// Whether any location passes requests on with gRPC.
     has_grpc: bool,
     #[serde(flatten)]
@@ -138,7 +142,9 @@ impl ProxyConfig {
         webroot: &Path,
     ) -> (Self, Findings) {
         let mut findings = Findings::default();
-        let claims = winning_claims(data, near, &settings.publishers, exclusions, &mut findings);
+        let sites = Sites::new(data, near, &settings.publishers, |_| true, &mut findings);
+        let mut chooser = RouteChooser::new(data, near, exclusions);
+        let claims = guarded_routes(&sites, near, &mut chooser, &mut findings);
         for LocalInstance {
             host,
             service,
@@ -187,8 +193,11 @@ impl ProxyConfig {
                 .max()
                 .unwrap_or_default(),
             servers: servers.into_values().collect::<Vec<_>>().into(),
-            has_server_names_hash: exclusions.server_names_hash,
-            options: TemplateOptions::new(&ClientSettings::default(), Build::default()),
+            options: TemplateOptions::new(
+                &ClientSettings::default(),
+                Build::default(),
+                HttpBlock::default(),
+            ),
         };
         (config, findings)
     }

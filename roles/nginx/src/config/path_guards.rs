@@ -69,7 +69,7 @@ fn other_spellings(path: &str, claims: &[Claim<'_>]) -> String {
 }
 
 /// A regular expression that matches only this text.
-fn escaped(text: &str) -> String {
+pub(super) fn escaped(text: &str) -> String {
     let mut pattern = String::new();
     for byte in text.bytes() {
         if byte.is_ascii_alphanumeric() || byte == b'/' {

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use hivemind_sections::internal::is_server_name_of;
 use serde::Serialize;
 
+use super::https_rules::{HttpsRule, challenge_route, https_rules};
 use super::locations::{Location, LocationBuilder};
 use super::path_guards::{PathGuards, path_guards};
 use super::upstreams::Upstreams;
 use crate::claim::Claim;
-use crate::include::Includes;
+use crate::includes::Includes;
 use crate::protections::Protections;
 use crate::route_faults::Findings;
 use crate::settings::{Certificate, Exclusions, RefusedRoutes, is_automatic_name};
@@ -29,6 +30,12 @@ pub(crate) struct Server {
     refused_names: Vec<String>,
     /// `None` if no route of the name has an include.
     guards: Option<PathGuards>,
+    /// Whether the name asks for an automatic certificate, so that the proxy responds to its challenges.
+    is_automatic: bool,
+    /// The path of the route that gets the challenges over plain HTTP instead, if there is one.
+    challenge_route: Option<String>,
+    /// The exceptions to the redirect to HTTPS.
+    https_rules: Vec<HttpsRule>,
 }
 
 /// The path of a route without its final slash, if no route has exactly that path.
@@ -121,9 +128,14 @@ fn server<'a>(
     let mut server = Server {
         name: claims[0].name.to_owned(),
         certificate: certificate.cloned(),
+        is_automatic: builder.findings.automatic_names.contains(claims[0].name),
         guards: path_guards(claims),
         ..Server::default()
     };
+    let guarded = claims
+        .iter()
+        .filter_map(|claim| Some((&*claim.path, claim.content.include?)));
+    let guarded: Vec<(&str, &str)> = guarded.collect();
     for claim in claims {
         if let Some(folder) = claim
             .path
@@ -136,7 +148,20 @@ fn server<'a>(
                 location: None,
             });
         }
-        server.locations.push(builder.location(claim, certificate));
+        // The paths are sorted, so the last prefix is the longest.
+        let enclosing = guarded
+            .iter()
+            .rfind(|(path, _)| claim.path.starts_with(path));
+        let enclosing = enclosing.map(|(_, include)| *include);
+        server
+            .locations
+            .push(builder.location(claim, certificate, enclosing));
+    }
+    if server.certificate.is_some() {
+        if !server.is_automatic {
+            server.challenge_route = challenge_route(&server.locations);
+        }
+        server.https_rules = https_rules(&server.locations, server.challenge_route.is_some());
     }
     server.find_folder_routes();
     server

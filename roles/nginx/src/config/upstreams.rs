@@ -103,6 +103,8 @@ pub(crate) struct Target {
     /// Whether nginx also asks DNS for IPv6 addresses.
     dns_ipv6: bool,
     tries: usize,
+    /// Whether responses may be buffered, so that streams need a location of their own.
+    is_buffered: bool,
     #[serde(flatten)]
     pub(crate) options: RouteOptions,
 }
@@ -179,8 +181,15 @@ impl<'a> Upstreams<'a> {
     }
 
     /// The target of a route. Adds the upstream that it needs.
-    pub(crate) fn target(&mut self, service: &str, is_near: bool, options: RouteOptions) -> Target {
+    pub(crate) fn target(
+        &mut self,
+        service: &str,
+        is_near: bool,
+        options: RouteOptions,
+        allows_dns: bool,
+    ) -> Target {
         let none = Target::none_with(&upstream_name(service, is_near, options), options);
+        let is_buffered = !options.unbuffered && !options.grpc;
         // Buffering belongs to a location, so routes with and without it share an upstream.
         let options = of_upstream(options);
         let instances = if is_near { &self.near } else { &self.all };
@@ -189,7 +198,7 @@ impl<'a> Upstreams<'a> {
         };
         // DNS answers are near to the DNS server instead of this proxy, and only an upstream can
         // have options.
-        if !is_near && options.is_default() && self.can_use_dns(service, instances) {
+        if allows_dns && !is_near && options.is_default() && self.can_use_dns(service, instances) {
             let address = instances[0].address;
             let dns_name = format!(
                 "{service}.service.{}:{}",
@@ -200,6 +209,7 @@ impl<'a> Upstreams<'a> {
                 kind: TargetKind::Dns,
                 dns_name,
                 dns_ipv6: address.is_ipv6(),
+                is_buffered,
                 ..none
             };
         }
@@ -225,6 +235,7 @@ impl<'a> Upstreams<'a> {
             kind: TargetKind::Upstream,
             group_variable: upstream.group_variable.clone(),
             tries: upstream.tries,
+            is_buffered,
             ..none
         }
     }
@@ -262,6 +273,8 @@ fn upstream_name(service: &str, is_near: bool, options: RouteOptions) -> String 
 
 fn of_upstream(mut options: RouteOptions) -> RouteOptions {
     options.buffering = false;
+    options.unbuffered = false;
+    options.allows_http = false;
     options
 }
 

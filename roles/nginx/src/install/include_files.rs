@@ -1,5 +1,7 @@
-//! Reads the operator's files of directives that routes name.
+//! Reads the operator's files of directives that routes name, and keeps a copy of each one that
+//! nginx has loaded. So an invalid edit changes nothing, also after a restart.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
@@ -7,8 +9,9 @@ use std::{fs, io};
 use hivemind_types::text_file;
 
 use super::main_file::matching_files;
-use super::sandbox;
-use crate::include::{Include, check_syntax};
+use super::{InstallFiles, sandbox};
+use crate::include::{Include, NO_RESPONSE, check_syntax};
+use crate::includes::{IncludeVersions, Includes};
 use crate::syntax::{End, statements};
 
 /// The most bytes of one include, with the files that it includes. Each of its routes gets a copy.
@@ -23,17 +26,27 @@ pub(crate) struct IncludeFiles {
     directory: Result<PathBuf, String>,
     /// The directory of nginx's main file, where the relative paths in a file begin.
     base: PathBuf,
+    /// The last valid text of each include that routes have named. It is empty if there was none.
+    copies: PathBuf,
+    /// Whether the operator's template may have named locations.
+    has_own_template: bool,
     /// Whether a file was read that not all users may read.
     pub(super) has_read_private_file: bool,
 }
 
 impl IncludeFiles {
     /// Uses the directory `includes` beside the main file of nginx.
-    pub(super) fn new(main_file: &Path) -> Self {
-        let base = main_file.parent().unwrap_or(Path::new("/")).to_owned();
+    pub(super) fn new(files: &InstallFiles) -> Self {
+        let base = files
+            .main_file
+            .parent()
+            .unwrap_or(Path::new("/"))
+            .to_owned();
         IncludeFiles {
             directory: Ok(base.join("includes")),
             base,
+            copies: files.config.with_extension("includes"),
+            has_own_template: files.template.is_some(),
             has_read_private_file: false,
         }
     }
@@ -58,9 +71,82 @@ impl IncludeFiles {
         };
     }
 
+    /// Reads an include and its copy. `must_respond` says that a route has it without a service.
+    pub(super) fn versions(&mut self, name: &str, must_respond: bool) -> IncludeVersions {
+        let copy = self.read_text(&self.copies.join(name), 2 * MAX_BYTES).ok();
+        let last_valid = copy.filter(|text| !text.is_empty()).map(Include::new);
+        let mut current = self.read(name);
+        let has_responded = last_valid.as_ref().is_some_and(|last| last.responds_itself);
+        if must_respond && has_responded && current.as_ref().is_ok_and(|new| !new.responds_itself) {
+            current = Err(NO_RESPONSE.to_owned());
+        }
+        IncludeVersions {
+            current,
+            last_valid,
+        }
+    }
+
+    /// The includes that routes have named.
+    pub(super) fn known_names(&self) -> BTreeSet<String> {
+        let entries = fs::read_dir(&self.copies).into_iter().flatten().flatten();
+        let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+        names.filter(|name| !name.starts_with('.')).collect()
+    }
+
+    /// Updates the copies. `loaded` has the includes that nginx has in its configuration.
+    pub(super) fn save_copies(
+        &self,
+        includes: &Includes,
+        loaded: &BTreeSet<&str>,
+    ) -> io::Result<()> {
+        let known = self.known_names();
+        let mut changed = BTreeMap::new();
+        for (name, versions) in &includes.files {
+            match &versions.current {
+                Ok(current)
+                    if loaded.contains(name.as_str())
+                        && versions.last_valid.as_ref() != Some(current) =>
+                {
+                    changed.insert(name, current.directives.as_str());
+                }
+                _ if !known.contains(name) => {
+                    changed.insert(name, "");
+                }
+                _ => {}
+            }
+        }
+        let mode = if self.has_read_private_file {
+            0o600
+        } else {
+            0o644
+        };
+        for (name, text) in changed {
+            fs::create_dir_all(&self.copies)?;
+            hivemind_atomic_file::replace_with_mode(
+                &self.copies.join(name),
+                text.as_bytes(),
+                mode,
+            )?;
+        }
+        // A route may return, so a copy stays as long as the operator has the file.
+        for name in known
+            .iter()
+            .filter(|name| !includes.files.contains_key(*name))
+        {
+            if self.path_of(name).is_ok_and(|path| !path.exists()) {
+                fs::remove_file(self.copies.join(name))?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn path_of(&self, name: &str) -> Result<PathBuf, String> {
+        Ok(self.directory.clone()?.join(format!("{name}.conf")))
+    }
+
     /// Reads an include. The error says what to do.
-    pub(super) fn read(&mut self, name: &str) -> Result<Include, String> {
-        let path = self.directory.clone()?.join(format!("{name}.conf"));
+    fn read(&mut self, name: &str) -> Result<Include, String> {
+        let path = self.path_of(name)?;
         let mut directives = String::new();
         self.append(&path, 0, &mut directives)?;
         // An editor may have truncated the file in order to save it.
@@ -68,7 +154,15 @@ impl IncludeFiles {
             let path = path.display();
             return Err(format!("{path} is empty; write a directive or a comment"));
         }
-        Ok(Include::new(directives))
+        let include = Include::new(directives);
+        // nginx would notice that only at a request, and respond with 500.
+        match include.named_location() {
+            Some(location) if !self.has_own_template => Err(format!(
+                "the location `{location}` in {} does not exist; use a path in its place",
+                path.display()
+            )),
+            _ => Ok(include),
+        }
     }
 
     /// Appends the text of a file, with its included files in place. So an edit of any of
@@ -166,7 +260,10 @@ mod tests {
             fs::create_dir_all(root.path().join(directory)).unwrap();
             fs::write(root.path().join(directory).join("a.conf"), "deny all;").unwrap();
         }
-        let mut files = IncludeFiles::new(&root.path().join("nginx/nginx.conf"));
+        let mut files = IncludeFiles::new(&InstallFiles {
+            main_file: root.path().join("nginx/nginx.conf"),
+            ..InstallFiles::default()
+        });
         for (directory, is_read) in [
             ("nginx/routes", true),
             ("nginx-own", false),

@@ -5,7 +5,11 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use crate::http_block::HttpBlock;
 use crate::syntax::{End, Statement, statements};
+
+/// How deeply the files of the operator are followed. This ends a loop, which nginx then reports.
+const MAX_DEPTH: usize = 4;
 
 /// The main configuration file, usually `/etc/nginx/nginx.conf`.
 #[derive(Clone, Debug)]
@@ -43,25 +47,39 @@ impl MainFile {
         }
     }
 
-    /// Whether this file, or one that it includes, sets the size of the hash table of server names.
-    /// Ignores the file of hivemind.
-    pub(crate) fn sets_server_names_hash(&self, file: &Path) -> bool {
-        let sets = |directives: &[Statement]| {
-            directives
-                .iter()
-                .any(|directive| directive.words[0].starts_with("server_names_hash_"))
-        };
-        let own = directives(&self.text);
-        let patterns = own
-            .iter()
-            .filter(|directive| directive.words[0] == "include")
-            .filter_map(|include| include.words.get(1));
-        let mut included = patterns
-            .flat_map(|pattern| matching_files(&self.absolute(pattern)).unwrap_or_default());
-        // nginx reports a file that cannot be read.
-        sets(&own)
-            || included
-                .any(|path| path != file && read(&path).is_ok_and(|text| sets(&directives(&text))))
+    /// What this file sets, with those that it includes. Ignores `own`, the file of hivemind.
+    pub(crate) fn http_block(&self, own: &Path) -> HttpBlock {
+        let mut http = HttpBlock::default();
+        self.scan(&self.text, own, 0, &mut Vec::new(), &mut http);
+        http
+    }
+
+    fn scan(
+        &self,
+        text: &str,
+        own: &Path,
+        depth: usize,
+        blocks: &mut Vec<String>,
+        http: &mut HttpBlock,
+    ) {
+        for statement in statements(text) {
+            match (statement.end, &statement.words[..]) {
+                (End::Open, _) => blocks.push(statement.name().to_owned()),
+                (End::Close, _) => drop(blocks.pop()),
+                (_, [name, pattern]) if name == "include" && depth < MAX_DEPTH => {
+                    // nginx reports a file that cannot be read.
+                    let files = matching_files(&self.absolute(pattern)).unwrap_or_default();
+                    for text in files
+                        .iter()
+                        .filter(|file| *file != own)
+                        .flat_map(|file| read(file))
+                    {
+                        self.scan(&text, own, depth + 1, blocks, http);
+                    }
+                }
+                (_, words) => http.add(words, blocks),
+            }
+        }
     }
 
     /// Returns the text of a copy that includes `candidate` instead of `file`. `None` if this file

@@ -4,9 +4,11 @@
 //! If nginx refuses the configuration, the routes that cause it are left out, and everything else
 //! goes live.
 
+mod candidate;
 mod certificate_choice;
 mod certificates;
 mod ignored_options;
+pub(crate) mod include_check;
 pub(crate) mod include_files;
 mod main_file;
 mod old_workers;
@@ -15,28 +17,32 @@ mod refusals;
 mod sandbox;
 mod taken_port;
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
 use hivemind_atomic_file::Rewrite;
 use hivemind_template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
+use tokio::time::timeout;
 
+use self::candidate::Candidate;
 use self::certificate_choice::{CertificateChoice, CertificateSources};
 use self::certificates::Certificates;
 use self::include_files::IncludeFiles;
 use self::main_file::MainFile;
+use self::old_workers::OldWorkers;
 use self::program::{Program, ProgramError};
 use self::refusals::RefusalSearch;
 use self::taken_port::TakenPort;
 use crate::config::ProxyConfig;
 use crate::data::{HostRoutes, NearRoutes, ProxyData};
-use crate::include::Includes;
+use crate::http_block::HttpBlock;
+use crate::includes::{IncludeVersions, Includes};
 use crate::incremental_render::IncrementalRenderer;
 use crate::options::{ClientSettings, TemplateOptions};
 use crate::protections::Protections;
@@ -145,12 +151,12 @@ pub struct Installer {
     /// How the installed configuration serves the routes.
     former: Protections,
     pub(crate) include_files: IncludeFiles,
-    /// Belongs to the data of the current installation.
+    /// The includes of the current installation, as they were read.
+    read_includes: BTreeMap<String, IncludeVersions>,
     includes: Includes,
     /// Set while the configuration has no HTTPS, because nginx cannot get its port.
     taken_port: Option<TakenPort>,
-    /// Whether the operator's own files set the size of the hash table of server names.
-    has_server_names_hash: bool,
+    http_block: HttpBlock,
     /// Used unless the operator has a template.
     renderer: IncrementalRenderer,
 }
@@ -163,7 +169,8 @@ impl Installer {
             files.config.with_extension("certificates"),
         );
         Installer {
-            include_files: IncludeFiles::new(&files.main_file),
+            include_files: IncludeFiles::new(&files),
+            read_includes: BTreeMap::new(),
             includes: Includes::default(),
             files,
             content,
@@ -177,7 +184,7 @@ impl Installer {
             certificates,
             former: Protections::default(),
             taken_port: None,
-            has_server_names_hash: false,
+            http_block: HttpBlock::default(),
             renderer: IncrementalRenderer::default(),
         }
     }
@@ -216,9 +223,13 @@ impl Installer {
     /// have been upgraded, too.
     pub fn retry_refused(&mut self) {
         self.nginx = None;
-        self.refused = RefusedRoutes::default();
-        self.includes.refused.clear();
+        self.forget_refused_routes();
         self.certificates.retry_refused();
+    }
+
+    fn forget_refused_routes(&mut self) {
+        self.refused = RefusedRoutes::default();
+        self.includes = Includes::new(self.read_includes.clone());
     }
 
     /// Makes nginx use the configuration for `data`.
@@ -255,7 +266,7 @@ impl Installer {
         if is_not_reloaded
             && self.taken_port.is_none()
             && !last.contains("ssl_certificate")
-            && !data.certificates().is_empty()
+            && !data.certificates(near).is_empty()
         {
             self.taken_port = TakenPort::find(&self.content.listen_tls);
             if self.taken_port.is_some() {
@@ -268,23 +279,48 @@ impl Installer {
     /// Reads the includes that routes name. nginx tests a refused one again once it has changed.
     fn read_includes(&mut self) {
         self.include_files.has_read_private_file = false;
-        let mut read = |name| {
-            let include = self.include_files.read(name)?;
-            // nginx would notice that only at a request, and respond with 500.
-            match include.named_location() {
-                Some(location) if self.files.template.is_none() => Err(format!(
-                    "the location `{location}` does not exist; use a path in its place"
-                )),
-                _ => Ok(include),
-            }
-        };
-        let names = self.near.includes().into_iter();
-        let files = names.map(|name| (name.to_owned(), read(name))).collect();
-        if self.includes.files != files {
-            self.includes = Includes {
-                files,
-                ..Includes::default()
-            };
+        let named = self.near.includes().into_iter();
+        let read = named.map(|(name, must_respond)| {
+            (
+                name.to_owned(),
+                self.include_files.versions(name, must_respond),
+            )
+        });
+        let read: BTreeMap<_, _> = read.collect();
+        if self.read_includes != read {
+            self.includes = Includes::new(read.clone());
+            self.read_includes = read;
+        }
+    }
+
+    /// The result for a configuration that nginx uses. Its includes become the last valid ones.
+    fn finish(
+        &self,
+        mut rendered: Rendered,
+        is_reloaded: bool,
+        workers_problem: Option<String>,
+    ) -> Installed {
+        let includes = rendered
+            .config
+            .locations()
+            .filter_map(|(_, location)| location.include.as_ref());
+        let loaded = includes
+            .filter(|include| !include.is_inherited)
+            .map(|include| include.name.as_str());
+        if let Err(error) = self
+            .include_files
+            .save_copies(&self.includes, &loaded.collect())
+        {
+            rendered.problems.push(format!(
+                "cannot keep copies of the includes beside {}, so an invalid edit would close their routes: {error}",
+                self.files.config.display()
+            ));
+        }
+        rendered.problems.extend(workers_problem);
+        Installed {
+            is_reloaded,
+            server_names: rendered.config.names().len(),
+            problems: rendered.problems,
         }
     }
 
@@ -292,9 +328,9 @@ impl Installer {
         let template = load_template(self.files.template.as_deref())?;
         let main_file = MainFile::read(&self.files.main_file)
             .map_err(|error| file_error("read", &self.files.main_file, error))?;
-        self.has_server_names_hash = main_file.sets_server_names_hash(&self.files.config);
+        self.http_block = main_file.http_block(&self.files.config);
         if self.hosts != data.hosts {
-            self.refused = RefusedRoutes::default();
+            self.forget_refused_routes();
             self.hosts.clone_from(&data.hosts);
         }
         let nginx = match &self.nginx {
@@ -319,9 +355,9 @@ impl Installer {
                 .await
                 .is_ok()
         {
-            return Ok(rendered.installed(false, workers_problem));
+            return Ok(self.finish(rendered, false, workers_problem));
         }
-        let candidate = Candidate::new(&self.files, nginx, &main_file)?;
+        let candidate = Candidate::new(&self.files, "new", nginx, &main_file)?;
         let rendered = match self
             .test_rendered(rendered, data, &template, &candidate)
             .await?
@@ -336,8 +372,7 @@ impl Installer {
                 };
                 if let Err(error) = search.run(reason).await {
                     // The search may have ended with parts that it had only left out for a test.
-                    self.refused = RefusedRoutes::default();
-                    self.includes.refused.clear();
+                    self.forget_refused_routes();
                     return Err(error);
                 }
                 self.render(data, &template)?
@@ -345,7 +380,7 @@ impl Installer {
         };
         // While nginx refuses the same routes, there is nothing new.
         if is_installed(&rendered) && program::serves(listen, &rendered.text.generation).await {
-            return Ok(rendered.installed(false, workers_problem));
+            return Ok(self.finish(rendered, false, workers_problem));
         }
         // The configuration has a copy of each include, so it must keep their secrets.
         let mode = self
@@ -353,20 +388,14 @@ impl Installer {
             .has_read_private_file
             .then_some(PRIVATE_MODE);
         replace_file(&self.files.config, rendered.text.text.as_bytes(), mode)?;
-        let reloaded = match program::reload(&pid_file) {
-            Ok(()) => {
-                program::wait_for_generation(listen, &rendered.text.generation, RELOAD_TIMEOUT)
-                    .await
-            }
-            Err(error) => Err(error),
-        };
+        let reloaded = reload(&pid_file, listen, &rendered.text.generation).await;
         if let (Err(ProgramError::NotReloaded(_)), Some(last)) = (&reloaded, installed) {
             // Otherwise, the next start of nginx could fail.
             replace_file(&self.files.config, &last, None)?;
         }
         reloaded?;
         self.certificates.remove_unused(&rendered.text.text);
-        Ok(rendered.installed(true, workers_problem))
+        Ok(self.finish(rendered, true, workers_problem))
     }
 
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
@@ -375,7 +404,6 @@ impl Installer {
         let exclusions = Exclusions {
             refused: self.refused.clone(),
             certificates: std::mem::take(&mut choice.files),
-            server_names_hash: self.has_server_names_hash,
         };
         let (mut config, mut findings) = ProxyConfig::with_findings(
             data,
@@ -392,6 +420,7 @@ impl Installer {
                 .as_ref()
                 .map(|nginx| nginx.build)
                 .unwrap_or_default(),
+            self.http_block,
         );
         let mut text = if self.files.template.is_some() {
             render(&config, template)?
@@ -421,14 +450,17 @@ impl Installer {
 
     fn choose_certificates(&self, data: &ProxyData) -> CertificateChoice {
         if let Some(taken) = &self.taken_port {
-            return CertificateChoice::none_of(data.certificates().into_keys(), &taken.reason());
+            return CertificateChoice::none_of(
+                data.certificates(&self.near).into_keys(),
+                &taken.reason(),
+            );
         }
         let sources = CertificateSources {
             certificates: &self.certificates,
             automatic: self.near.automatic.as_deref(),
             former: &self.former,
         };
-        sources.choose(data.certificates())
+        sources.choose(data.certificates(&self.near))
     }
 
     /// Lets nginx test the configuration, and leaves out the server names that other sites have.
@@ -441,7 +473,7 @@ impl Installer {
         candidate: &Candidate,
     ) -> Result<Result<Rendered, String>, InstallError> {
         loop {
-            let conflicts = match candidate.test(&rendered.text).await? {
+            let conflicts = match candidate.test(&rendered.text.text).await? {
                 Ok(conflicts) => conflicts,
                 Err(reason) => return Ok(Err(reason)),
             };
@@ -465,73 +497,14 @@ struct Rendered {
     problems: Vec<String>,
 }
 
-impl Rendered {
-    fn installed(mut self, is_reloaded: bool, workers_problem: Option<String>) -> Installed {
-        self.problems.extend(workers_problem);
-        let server_names = self.config.names().len();
-        Installed {
-            is_reloaded,
-            server_names,
-            problems: self.problems,
-        }
-    }
-}
-
-/// A new configuration file beside the installed one, and a copy of the main file that includes it.
-struct Candidate {
-    nginx: Program,
-    config: PathBuf,
-    installed: PathBuf,
-    main_copy: PathBuf,
-}
-
-impl Candidate {
-    fn new(
-        files: &InstallFiles,
-        nginx: Program,
-        main_file: &MainFile,
-    ) -> Result<Self, InstallError> {
-        let config = files.config.with_extension("conf.new");
-        let main_copy = files.main_file.with_extension("conf.hivemind-test");
-        let text = main_file
-            .with_candidate(&files.config, &config)
-            .map_err(|error| file_error("read", &files.config, error))?;
-        let text = text.ok_or_else(|| InstallError::NotIncluded {
-            main_file: files.main_file.clone(),
-            config: files.config.clone(),
-        })?;
-        let candidate = Candidate {
-            nginx,
-            config,
-            installed: files.config.clone(),
-            main_copy,
-        };
-        // The main file may have secrets that only its owner can read.
-        write_private(&candidate.main_copy, &text)?;
-        Ok(candidate)
-    }
-
-    /// Lets nginx test a configuration. Returns the server names that several sites have. The inner
-    /// error is the reason why nginx refuses it.
-    async fn test(&self, config: &ConfigText) -> Result<Result<Vec<String>, String>, InstallError> {
-        write_private(&self.config, &config.text)?;
-        let tested = self.nginx.test(&self.main_copy).await?;
-        Ok(tested.map_err(|reason| {
-            sandbox::explain_rejection(reason).replace(
-                &self.config.display().to_string(),
-                &self.installed.display().to_string(),
-            )
-        }))
-    }
-}
-
-impl Drop for Candidate {
-    fn drop(&mut self) {
-        for file in [&self.main_copy, &self.config] {
-            // It may not exist.
-            let _ = fs::remove_file(file);
-        }
-    }
+/// Makes nginx load the configuration with this generation, and waits until a worker serves it.
+async fn reload(pid_file: &Path, listen: SocketAddr, generation: &str) -> Result<(), ProgramError> {
+    let old = OldWorkers::find(pid_file);
+    program::reload(pid_file)?;
+    let loaded = program::wait_for_generation(listen, generation, RELOAD_TIMEOUT);
+    // Without a new worker, the reload has failed, and `loaded` says so.
+    let (_, loaded) = tokio::join!(timeout(RELOAD_TIMEOUT, old.retire()), loaded);
+    loaded
 }
 
 /// Replaces a file durably. It keeps what the operator has set, and without `mode` also its mode.
@@ -539,18 +512,6 @@ fn replace_file(path: &Path, bytes: &[u8], mode: Option<u32>) -> Result<(), Inst
     Rewrite::begin_with_mode(path, bytes, mode)
         .and_then(Rewrite::commit)
         .map_err(|error| file_error("write", path, error))
-}
-
-/// Creates a file that only its owner can read, in place of any former one.
-fn write_private(path: &Path, text: &str) -> Result<(), InstallError> {
-    let _ = fs::remove_file(path);
-    let created = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(PRIVATE_MODE)
-        .open(path);
-    let written = created.and_then(|mut file| file.write_all(text.as_bytes()));
-    written.map_err(|error| file_error("write", path, error))
 }
 
 fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_template::Template;
 
-use super::{Candidate, InstallError, Installer, Rendered};
+use super::candidate::Candidate;
+use super::{InstallError, Installer, Rendered};
 use crate::data::ProxyData;
-use crate::include::marker_around;
+use crate::include::include_around;
 
 /// How many parts are excluded because an error message names them. After that, a binary search
 /// finds the others.
@@ -47,7 +48,7 @@ impl RefusalSearch<'_> {
         let names: Vec<String> = config.names().map(str::to_owned).collect();
         let includes: BTreeSet<String> = config
             .locations()
-            .filter_map(|(_, location)| Some(location.include.as_ref()?.marker.clone()))
+            .filter_map(|(_, location)| Some(location.include.as_ref()?.name.clone()))
             .collect();
         let includes = Vec::from_iter(includes);
         self.exclude(Parts::ServerNames, &names, "");
@@ -57,7 +58,12 @@ impl RefusalSearch<'_> {
         }
         // The includes come last, so that one of them never costs its whole server name.
         self.add_again(Parts::ServerNames, names).await?;
-        self.add_again(Parts::Includes, includes).await
+        self.add_again(Parts::Includes, includes).await?;
+        let includes = &mut self.installer.includes;
+        let mut edited = includes.withheld.clone();
+        edited.retain(|name, reason| includes.undo_edit(name, reason));
+        self.add_again(Parts::Includes, edited.into_keys().collect())
+            .await
     }
 
     fn render(&mut self) -> Result<Rendered, InstallError> {
@@ -76,17 +82,21 @@ impl RefusalSearch<'_> {
     fn excluded(&mut self, parts: Parts) -> &mut BTreeMap<String, String> {
         match parts {
             Parts::ServerNames => &mut self.installer.refused.names,
-            Parts::Includes => &mut self.installer.includes.refused,
+            Parts::Includes => &mut self.installer.includes.withheld,
         }
     }
 
     fn exclude(&mut self, parts: Parts, keys: &[String], reason: &str) {
         let reason = match parts {
             Parts::ServerNames => reason.to_owned(),
-            Parts::Includes => format!("nginx refuses it: {}", self.split_line(reason).0),
+            Parts::Includes => self.refusal_of_include(reason),
         };
         let entries = keys.iter().map(|key| (key.clone(), reason.clone()));
         self.excluded(parts).extend(entries);
+    }
+
+    fn refusal_of_include(&self, reason: &str) -> String {
+        format!("nginx refuses it: {}", self.split_line(reason).0)
     }
 
     /// Adds excluded parts again in groups, and divides each group that nginx refuses.
@@ -110,10 +120,11 @@ impl RefusalSearch<'_> {
 
     /// Excludes the part that a message of nginx names. Returns false if it names none.
     fn exclude_named_part(&mut self, reason: String) -> Result<bool, InstallError> {
-        let named = self.data.certificates().into_keys();
-        let former = self.installer.former.own_certificates.values();
+        let installer = &mut *self.installer;
+        let named = self.data.certificates(&installer.near).into_keys();
+        let former = installer.former.own_certificates.values();
         let names: Vec<&str> = named.chain(former.map(String::as_str)).collect();
-        if self.installer.certificates.refuse(&names, &reason) {
+        if installer.certificates.refuse(&names, &reason) {
             // The next test uses the last valid copy, or leaves out the routes.
             return Ok(true);
         }
@@ -121,8 +132,9 @@ impl RefusalSearch<'_> {
             return Ok(false);
         };
         let rendered = self.render()?;
-        if let Some(marker) = marker_around(&rendered.text.text, line) {
-            self.exclude(Parts::Includes, &[marker.to_owned()], &reason);
+        if let Some((name, marker)) = include_around(&rendered.text.text, line) {
+            let reason = self.refusal_of_include(&reason);
+            self.installer.includes.refuse(name, marker, reason);
             return Ok(true);
         }
         let Some((name, path)) = route_around(&rendered, line) else {

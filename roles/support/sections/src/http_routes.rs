@@ -43,7 +43,14 @@ pub struct RouteOptions {
     /// Whether the instances get gRPC instead of HTTP/1.1.
     pub grpc: bool,
     /// Whether the proxy stores a response for a slow client, so that the instance is free sooner.
+    /// It also does that without this option, unless the operator's `nginx.conf` says otherwise.
     pub buffering: bool,
+    /// Whether the route says `buffering = false`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub unbuffered: bool,
+    /// Whether the route says `https_redirect = false`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub allows_http: bool,
 }
 
 impl RouteOptions {
@@ -52,7 +59,7 @@ impl RouteOptions {
         self == RouteOptions::default()
     }
 
-    /// The options that are on, as host files name them.
+    /// The options that a host file sets to `true`, by their names there.
     pub fn names(self) -> impl Iterator<Item = &'static str> {
         let all = [
             ("keepalive", self.keepalive),
@@ -66,11 +73,13 @@ impl RouteOptions {
     }
 
     /// Adds the options that another host gives the same route. `grpc` stays, because another
-    /// protocol would stop a working route.
+    /// protocol would stop a working route. Plain HTTP needs all hosts.
     pub fn include(&mut self, other: RouteOptions) {
         self.keepalive |= other.keepalive;
         self.sticky |= other.sticky;
         self.buffering |= other.buffering;
+        self.unbuffered |= other.unbuffered;
+        self.allows_http &= other.allows_http;
     }
 }
 

@@ -23,12 +23,13 @@ pub use crate::dns_handle::DnsHandle;
 pub use crate::encoding::{check_services, size_of_services};
 pub use crate::instances::{has_passing_instance, withheld_services};
 pub use crate::proxy_handle::{
-    MissingRecords, ProxyHandle, RouteState, RouteVerdict, is_server_name_of,
+    GuardState, MissingRecords, ProxyHandle, RouteState, RouteVerdict, is_server_name_of,
 };
 pub use crate::readable_routes::readable_routes;
 pub use crate::route_content::{RouteContent, RouteExtension, describe_target};
+pub use crate::route_guard::{ConfigVersion, Guard};
 pub use crate::route_history::{
-    FormerRoute, Moment, NameHistory, RouteHistory, RouteUse, UseRecord,
+    FormerRoute, HostRecords, Moment, NameHistory, RouteHistory, RouteUse, UseRecord,
 };
 pub use crate::services_size::ServicesSize;
 

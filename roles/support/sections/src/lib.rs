@@ -31,6 +31,7 @@ mod readable_routes;
 mod record_text;
 mod released;
 mod route_content;
+mod route_guard;
 mod route_history;
 mod service_registry;
 mod services_size;

@@ -408,25 +408,30 @@ impl HttpRoute {
 
     /// The path without escapes such as `%7E`, as proxies compare it. `None` if it is not valid.
     pub fn decoded_path(&self) -> Option<Cow<'_, str>> {
-        if !self.path.contains('%') {
-            return Some(Cow::Borrowed(&self.path));
-        }
-        let mut parts = self.path.split('%');
-        let mut bytes = parts.next()?.as_bytes().to_vec();
-        for part in parts {
-            let (digits, rest) = part.split_at_checked(2)?;
-            // `from_str_radix` would also accept a sign.
-            if !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-                return None;
-            }
-            bytes.push(u8::from_str_radix(digits, 16).ok()?);
-            bytes.extend_from_slice(rest.as_bytes());
-        }
-        let decoded = String::from_utf8(bytes).ok()?;
-        (is_normal_path(&decoded)
-            && !decoded.contains(|char: char| char.is_control() || "\"\\$".contains(char)))
-        .then_some(Cow::Owned(decoded))
+        decoded_path(&self.path)
     }
+}
+
+/// See [`HttpRoute::decoded_path`].
+pub(crate) fn decoded_path(path: &str) -> Option<Cow<'_, str>> {
+    if !path.contains('%') {
+        return Some(Cow::Borrowed(path));
+    }
+    let mut parts = path.split('%');
+    let mut bytes = parts.next()?.as_bytes().to_vec();
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        // `from_str_radix` would also accept a sign.
+        if !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+            return None;
+        }
+        bytes.push(u8::from_str_radix(digits, 16).ok()?);
+        bytes.extend_from_slice(rest.as_bytes());
+    }
+    let decoded = String::from_utf8(bytes).ok()?;
+    (is_normal_path(&decoded)
+        && !decoded.contains(|char: char| char.is_control() || "\"\\$".contains(char)))
+    .then_some(Cow::Owned(decoded))
 }
 
 /// Whether a character of a URL's path has no meaning in a quoted text of a configuration.

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::PublisherRules;
 use crate::automatic_certificates::{AutomaticCertificates, CertificateDemand};
-use crate::route_history::RouteUse;
+use crate::route_history::HostRecords;
 
 /// The records that hosts lack, although a proxy uses their routes.
-pub type MissingRecords = BTreeMap<NodeName, Vec<RouteUse>>;
+pub type MissingRecords = BTreeMap<NodeName, HostRecords>;
 
 /// A running proxy. Its role offers a `Box<dyn ProxyHandle>`.
 pub trait ProxyHandle: Send + Sync {
@@ -38,6 +38,12 @@ pub trait ProxyHandle: Send + Sync {
     /// # Errors
     /// Why nginx lacks the current configuration.
     fn route_states(&self) -> Result<Vec<RouteState>, String>;
+
+    /// The includes and certificates that the proxy keeps in force.
+    fn guard_states(&self) -> Vec<GuardState>;
+
+    /// Ends a guard that no route has any more. `key` is as in [`Guard::key`](crate::internal::Guard::key).
+    fn release_guard(&self, key: String);
 
     /// Waits for the next installation, and returns the records that hosts lack after it. Only one
     /// task may call this.
@@ -73,6 +79,23 @@ pub struct RouteState {
     pub certificate_renewal: Option<u64>,
     /// Why it lacks its automatic certificate, or why that is not renewed.
     pub certificate_fault: Option<String>,
+}
+
+/// What a proxy knows about an include at a path, or about the certificate of a server name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GuardState {
+    /// The server name.
+    pub server_name: String,
+    /// The path of an include, without escapes. `None` for a certificate.
+    pub path: Option<String>,
+    /// The name of the include or the certificate.
+    pub name: String,
+    /// The first few hosts that publish it.
+    pub publishers: Vec<NodeName>,
+    /// Whether the server name would be served without these hosts.
+    pub has_other_hosts: bool,
+    /// If no host publishes it: what clients get, and what to do.
+    pub problem: Option<String>,
 }
 
 /// What a proxy does with the route of one host at one server name.

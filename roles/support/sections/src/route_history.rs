@@ -7,6 +7,7 @@
 //!
 //! Dates are not enough once the first host of a name has left, or has missed a change. So a proxy
 //! also tells each host which of its routes are in use, and the host keeps that as a [`UseRecord`].
+//! In the same way, it keeps a [`Guard`] for a protection that only other hosts publish.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,7 @@ use serde_json::{Map, Value};
 
 use crate::limits::MAX_ROUTES;
 use crate::route_content::{RouteContent, number_of};
+use crate::route_guard::Guard;
 use crate::{HttpRoute, HttpRoutes};
 
 /// The field of the section that has the history.
@@ -74,9 +76,9 @@ pub struct NameHistory {
     /// too many routes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub used: Option<BTreeMap<String, UseRecord>>,
-    /// Since when it has had any such record.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub used_since: Option<Moment>,
+    /// What proxies have said about the includes and the certificate that other hosts publish here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub guards: Vec<Guard>,
 }
 
 /// Says that a proxy has used the route of a host at one path.
@@ -97,6 +99,15 @@ pub struct RouteUse {
     pub version: u64,
     /// The record for its path.
     pub record: UseRecord,
+}
+
+/// All records that a proxy asks one host to keep.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HostRecords {
+    /// About its own routes.
+    pub uses: Vec<RouteUse>,
+    /// About those of other hosts.
+    pub guards: Vec<Guard>,
 }
 
 /// A route that a host no longer publishes.
@@ -207,10 +218,8 @@ impl NameHistory {
         }
         self.changed.retain(|path, _| self.paths.contains_key(path));
         used.retain(|path, _| self.paths.contains_key(path));
-        self.used_since = (!used.is_empty()).then(|| self.used_since.unwrap_or(now));
         let moments = [&mut self.since]
             .into_iter()
-            .chain(&mut self.used_since)
             .chain(self.paths.values_mut())
             .chain(self.changed.values_mut())
             .chain(self.former.iter_mut().map(|former| &mut former.until))
@@ -227,6 +236,20 @@ impl NameHistory {
                 let used = self.used.get_or_insert_default();
                 used.insert(path.clone(), *record);
             }
+        }
+    }
+
+    /// Keeps a guard, unless it has a newer one. At the limit, it forgets released ones first.
+    fn keep_guard(&mut self, guard: &Guard) {
+        let key = guard.key();
+        match self.guards.iter_mut().find(|known| known.key() == key) {
+            Some(known) if guard.is_newer_than(known) => *known = guard.clone(),
+            Some(_) => {}
+            None => self.guards.push(guard.clone()),
+        }
+        if self.guards.len() > MAX_ROUTES {
+            let released = self.guards.iter().position(|known| known.is_released);
+            self.guards.remove(released.unwrap_or(MAX_ROUTES));
         }
     }
 }
@@ -248,6 +271,11 @@ impl RouteHistory {
         self.0.get(name)
     }
 
+    /// The guards that the host keeps, at all server names.
+    pub fn guards(&self) -> impl Iterator<Item = &Guard> {
+        self.0.values().flat_map(|entry| &entry.guards)
+    }
+
     /// Adds the history to the section `next`, which replaces `last`. `None` if it has no routes,
     /// or would exceed `limit` bytes.
     pub fn add_to(next: &[u8], last: &[u8], now: Moment, limit: usize) -> Option<Vec<u8>> {
@@ -255,11 +283,25 @@ impl RouteHistory {
     }
 
     /// Adds records to the history of a section. `None` as for [`add_to`](Self::add_to).
-    pub fn record(section: &[u8], uses: &[RouteUse], now: Moment, limit: usize) -> Option<Vec<u8>> {
-        let uses = uses.iter().map(|one| (one.version, one.record)).collect();
+    pub fn record(
+        section: &[u8],
+        records: &HostRecords,
+        now: Moment,
+        limit: usize,
+    ) -> Option<Vec<u8>> {
+        let uses = records
+            .uses
+            .iter()
+            .map(|one| (one.version, one.record))
+            .collect();
         let mut history = Self::of(section);
         for (name, entry) in &mut history.0 {
             entry.record(name, &uses);
+        }
+        for guard in &records.guards {
+            if let Some(entry) = history.0.get_mut(&guard.server_name) {
+                entry.keep_guard(guard);
+            }
         }
         history.continued(section, section, now, limit)
     }
@@ -285,7 +327,7 @@ impl RouteHistory {
             if !keeps_records {
                 for entry in history.0.values_mut() {
                     entry.used = None;
-                    entry.used_since = None;
+                    entry.guards.clear();
                 }
             }
             fields.insert(FIELD.to_owned(), serde_json::to_value(&history).ok()?);

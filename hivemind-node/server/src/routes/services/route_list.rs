@@ -1,38 +1,23 @@
 //! Lists the HTTP routes that hosts publish. Only a proxy knows whether it serves a route, so this
 //! node asks each one. It needs no quorum.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::collections::BTreeMap;
 
-use axum::http::StatusCode;
 use axum::response::Response;
 use hivemind_api::model::{
-    HttpRouteList, ListedRoute, ProxyRouteState, ProxyRouteStates, RouteOnProxy,
+    HttpRouteList, ListedRoute, ProxyGuard, ProxyRouteState, ProxyRouteStates, RouteOnProxy,
 };
-use hivemind_core::view::View;
-use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::{ProxyHandle, RouteContent, RouteState};
+use hivemind_sections::internal::RouteContent;
 use hivemind_sections::{HttpRoutes, Section as _};
 use hivemind_services::catalog::Catalog;
-use tokio::task::JoinSet;
-use tokio::time::timeout;
 
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
 use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
-use crate::peers::call::{CallError, get_from};
-use crate::peers::selection::is_proxy;
+use crate::peers::proxy_states::{STATES_PATH, ask_proxies, own_states};
 use crate::query::route_query;
 use crate::request::context::RequestContext;
 use crate::routes::lists::has_all_configs;
-
-const STATES_PATH: &str = "/api/v1/proxy/routes";
-/// A request asks this many proxies. Those of the own site come first.
-const MAX_ASKED: usize = 32;
-/// The largest response of one proxy. A route needs about 100 bytes.
-const MAX_BYTES: usize = 8 << 20;
-const TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read::<HttpRouteList>(
@@ -68,15 +53,55 @@ async fn list(request: &RequestContext, query: &RoutesQuery) -> Result<Response,
     let view = &catalog.view;
     let mut routes = published(&catalog, query.service.as_deref());
     let mut body = HttpRouteList::default();
+    let mut closed = BTreeMap::new();
     for (proxy, states) in ask_proxies(&request.app.handle, view).await {
+        if let (Ok(states), None) = (&states, &query.service) {
+            for guard in &states.guards {
+                add_if_closed(&mut closed, &proxy, guard);
+            }
+        }
+        let states = states.and_then(by_id);
         for (id, route) in &mut routes {
             route.proxies.push(on_proxy(&proxy, &states, id));
         }
         body.proxies.push(proxy);
     }
+    inherit_certificates(&mut routes);
+    routes.extend(closed);
     body.routes = routes.into_values().collect();
     body.complete = has_all_configs(view);
     request.respond(view, &body)
+}
+
+/// A certificate belongs to the server name, so a route that names none has that of the served ones.
+fn inherit_certificates(routes: &mut BTreeMap<RouteId, ListedRoute>) {
+    let is_served = |route: &ListedRoute| route.proxies.iter().any(|one| one.served == Some(true));
+    let served = routes.values().filter(|route| is_served(route));
+    let certificates: BTreeMap<String, String> = served
+        .filter_map(|route| Some((route.server_name.clone(), route.certificate.clone()?)))
+        .collect();
+    for route in routes
+        .values_mut()
+        .filter(|route| route.certificate.is_none() && is_served(route))
+    {
+        route.certificate = certificates.get(&route.server_name).cloned();
+    }
+}
+
+/// A path that has lost the publishers of its include is a route without publishers.
+fn add_if_closed(routes: &mut BTreeMap<RouteId, ListedRoute>, proxy: &str, guard: &ProxyGuard) {
+    let (Some(path), Some(problem)) = (&guard.path, &guard.problem) else {
+        return;
+    };
+    let id = (guard.server_name.clone(), path.clone(), "closed".to_owned());
+    let route = routes.entry(id.clone()).or_default();
+    (route.server_name, route.path, route.digest) = id;
+    route.include = Some(guard.name.clone());
+    let mut on_proxy = RouteOnProxy::default();
+    proxy.clone_into(&mut on_proxy.proxy);
+    on_proxy.served = Some(false);
+    on_proxy.reason = Some(problem.clone());
+    route.proxies.push(on_proxy);
 }
 
 /// The distinct routes of all hosts, without the states of proxies.
@@ -148,52 +173,6 @@ fn on_proxy(proxy: &str, states: &States, id: &RouteId) -> RouteOnProxy {
     on_proxy
 }
 
-/// The states of each proxy, by its name.
-async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<String, States> {
-    let hosts = view.cluster_state.hosts();
-    let mut proxies: Vec<&MemberInfo> = hosts
-        .map(|host| &**host)
-        .filter(|host| is_proxy(host))
-        .collect();
-    proxies.sort_by_key(|proxy| proxy.site() != view.site());
-    let up: BTreeSet<_> = (proxies.iter())
-        .filter(|proxy| view.member(proxy.node).is_some() && !view.has_failed(proxy.node))
-        .map(|proxy| proxy.node)
-        .collect();
-    let mut all = BTreeMap::new();
-    let mut requests = JoinSet::new();
-    for proxy in proxies {
-        let name = proxy.name.to_string();
-        if proxy.node == view.node {
-            all.insert(name, by_id(own_states(node)));
-        } else if !up.contains(&proxy.node) {
-            all.insert(name, Err("its daemon is down".to_owned()));
-        } else if requests.len() == MAX_ASKED {
-            let reason = format!("a node asks only {MAX_ASKED} proxies; ask that host itself");
-            all.insert(name, Err(reason));
-        } else {
-            let states = ask(node.clone(), proxy.clone());
-            // Not supervised: this function waits for the result.
-            requests.spawn(async move { (name, states.await) });
-        }
-    }
-    all.extend(requests.join_all().await);
-    all
-}
-
-async fn ask(node: NodeHandle, proxy: MemberInfo) -> States {
-    let response = timeout(TIMEOUT, get_from(&node, &proxy, STATES_PATH, MAX_BYTES)).await;
-    match response.unwrap_or(Err(CallError::Timeout(TIMEOUT))) {
-        Ok(states) => by_id(states),
-        Err(CallError::Status(StatusCode::NOT_FOUND)) => Err(
-            "its version cannot list routes, and responds with 503 to those with `include` or \
-             `redirect`; upgrade it"
-                .to_owned(),
-        ),
-        Err(error) => Err(format!("cannot ask its daemon: {error}")),
-    }
-}
-
 fn by_id(states: ProxyRouteStates) -> States {
     if let Some(error) = states.error {
         return Err(error);
@@ -212,30 +191,4 @@ fn by_id(states: ProxyRouteStates) -> States {
 async fn states(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     request.respond(&view, &own_states(&request.app.handle))
-}
-
-fn own_states(node: &NodeHandle) -> ProxyRouteStates {
-    let states = match node.role_handle::<Box<dyn ProxyHandle>>() {
-        Some(proxy) => proxy.route_states(),
-        None => Err("it does not run the role nginx".to_owned()),
-    };
-    let mut body = ProxyRouteStates::default();
-    match states {
-        Ok(states) => body.routes = states.into_iter().map(listed).collect(),
-        Err(error) => body.error = Some(error),
-    }
-    body
-}
-
-fn listed(state: RouteState) -> ProxyRouteState {
-    let mut listed = ProxyRouteState::default();
-    listed.server_name = state.server_name;
-    listed.path = state.path;
-    listed.digest = state.digest;
-    listed.left_out = state.left_out;
-    let milliseconds = |seconds: u64| seconds.saturating_mul(1000);
-    listed.certificate_expires_ms = state.certificate_expiry.map(milliseconds);
-    listed.certificate_renewal_ms = state.certificate_renewal.map(milliseconds);
-    listed.certificate_error = state.certificate_fault;
-    listed
 }

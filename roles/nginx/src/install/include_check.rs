@@ -1,0 +1,85 @@
+//! Tests the includes of this machine for `hivemind check`, without a daemon and without changing what
+//! nginx serves.
+
+use std::path::PathBuf;
+
+use super::candidate::Candidate;
+use super::include_files::IncludeFiles;
+use super::main_file::MainFile;
+use super::program::Program;
+use super::{InstallError, InstallFiles, file_error};
+use crate::include::Include;
+
+/// The result for the includes that routes have named on this proxy.
+#[derive(Debug, Default)]
+pub struct IncludeCheck {
+    /// Their number.
+    pub files: usize,
+    /// Each text names a file, and says what is wrong.
+    pub errors: Vec<String>,
+    /// Why nginx could not test them, if it could not.
+    pub warning: Option<String>,
+}
+
+pub(crate) async fn check(files: &InstallFiles, directory: PathBuf) -> IncludeCheck {
+    let mut includes = IncludeFiles::new(files);
+    includes.set_directory(directory);
+    let mut result = IncludeCheck::default();
+    for name in includes.known_names() {
+        result.files += 1;
+        let versions = includes.versions(&name, false);
+        let include = match versions.current {
+            Ok(include) if versions.last_valid.as_ref() == Some(&include) => continue,
+            Ok(include) => include,
+            Err(reason) => {
+                result
+                    .errors
+                    .push(format!("the include `{name}`: {reason}"));
+                continue;
+            }
+        };
+        let path = includes.path_of(&name).expect("the directory is set");
+        match refusal(files, &include).await {
+            Ok(None) => {}
+            Ok(Some(reason)) => result.errors.push(format!(
+                "the include `{name}`: nginx refuses {}: {reason}",
+                path.display()
+            )),
+            Err(error) => {
+                result.warning = Some(format!(
+                    "nginx has not tested the includes, which needs root: {error}"
+                ));
+            }
+        }
+    }
+    result
+}
+
+/// Why nginx refuses an include in a server beside the installed ones, if it does.
+async fn refusal(files: &InstallFiles, include: &Include) -> Result<Option<String>, InstallError> {
+    let main_file = MainFile::read(&files.main_file)
+        .map_err(|error| file_error("read", &files.main_file, error))?;
+    let label = format!("check-{}", std::process::id());
+    let candidate = Candidate::new(files, &label, Program::find(&files.program)?, &main_file)?;
+    // nginx creates the socket even for a test, and removes it.
+    let socket = std::env::temp_dir().join(format!("hivemind-{label}"));
+    let config = |directives: &str| {
+        format!(
+            "include \"{}\";\nserver {{\nlisten \"unix:{}\";\nlocation / {{\n{directives}}}\n}}\n",
+            files.config.display(),
+            socket.display()
+        )
+    };
+    let Err(reason) = candidate.test(&config(&include.directives)).await? else {
+        return Ok(None);
+    };
+    candidate
+        .test(&config(""))
+        .await?
+        .map_err(InstallError::Refused)?;
+    // The line is that of the test file.
+    let place = format!(" in {}:", files.config.display());
+    Ok(Some(
+        reason.split(&place).next().unwrap_or(&reason).to_owned(),
+    ))
+}
