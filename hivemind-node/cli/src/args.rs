@@ -437,7 +437,7 @@ Example:
         /// Member to remove. Default: the node that receives the request
         #[arg(value_parser = NodeName::new)]
         name: Option<NodeName>,
-        /// The confirmations.
+        /// The flags that confirm the removal.
         #[command(flatten)]
         args: RemovalArgs,
     },
@@ -452,7 +452,7 @@ Example:
         /// Do not revoke the join token
         #[arg(long)]
         keep_token: bool,
-        /// The confirmations.
+        /// The flags that confirm the removal.
         #[command(flatten)]
         args: RemovalArgs,
     },

@@ -30,7 +30,7 @@ pub(crate) struct Claim<'a> {
     /// When the first host published the server name, or with `publishers` the path. Records with
     /// another date are from a rival site, which a proxy has served before it knew this one.
     pub(crate) site_since: Moment,
-    /// The certificate that it names. A winning claim may inherit that of its server name.
+    /// The certificate that it names. A winning claim may inherit the certificate of its server name.
     pub(crate) certificate: Option<&'a String>,
     /// Set for a winning claim if its path has lost the publishers of this include.
     pub(crate) lost_guard: Option<&'a Guard>,

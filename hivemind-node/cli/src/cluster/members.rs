@@ -52,7 +52,7 @@ pub enum MemberSubcommand {
         /// Host to remove
         #[arg(value_parser = NodeName::new)]
         name: NodeName,
-        /// The confirmations.
+        /// The flags that confirm the removal.
         #[command(flatten)]
         args: RemovalArgs,
     },

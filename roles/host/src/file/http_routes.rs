@@ -28,7 +28,7 @@ const KEYS: &[&str] = &[
     // string: Respond with 308 and this URL, followed by the path and query of the request.
     "redirect",
     // string: `auto` for an automatic certificate, or the name of your own on the proxies. It applies to all paths
-    // of the server name. Default: that of the name's other routes, or else plain HTTP.
+    // of the server name. Default: the certificate of the name's other routes, or else plain HTTP.
     "certificate",
     // boolean: Redirect HTTP to HTTPS if the server name has a certificate. Default: `true`.
     "https_redirect",

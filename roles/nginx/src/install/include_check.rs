@@ -13,7 +13,7 @@ use crate::include::Include;
 /// The result for the includes that routes have named on this proxy.
 #[derive(Debug, Default)]
 pub struct IncludeCheck {
-    /// Their number.
+    /// How many includes were checked.
     pub files: usize,
     /// Each text names a file, and says what is wrong.
     pub errors: Vec<String>,
@@ -77,7 +77,7 @@ async fn refusal(files: &InstallFiles, include: &Include) -> Result<Option<Strin
         .test(&config(""))
         .await?
         .map_err(InstallError::Refused)?;
-    // The line is that of the test file.
+    // The line number refers to the test file, and not to the operator's.
     let place = format!(" in {}:", files.config.display());
     Ok(Some(
         reason.split(&place).next().unwrap_or(&reason).to_owned(),
