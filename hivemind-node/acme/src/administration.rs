@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{AcmeEnableBody, AcmeStatus};
-use hivemind_client::ClientError;
 use hivemind_client::internal::Refused as _;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::internal::why_not_ordered;
@@ -14,9 +13,9 @@ use hivemind_types::wire::feature::V0_2_0;
 use instant_acme::LetsEncrypt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use thiserror::Error;
 use tokio::time::timeout;
 
+use crate::administration_error::AdministrationError::{self, Invalid, Refused};
 use crate::connection::CaConnection;
 use crate::enabling::{enabled_settings, needs_newest_proxies, parse_domains};
 use crate::fault::{Fault, quoted};
@@ -31,22 +30,6 @@ use crate::table::{SETTINGS_KEY, Stored, Table, account_key, name_key};
 const LETS_ENCRYPT_TERMS: &str = "https://letsencrypt.org/repository/";
 /// How long `enable` waits for the directory of another CA.
 const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Why a request of an operator has failed. Each text says what to do.
-#[derive(Debug, Error)]
-pub enum AdministrationError {
-    /// A value in the request is not valid. Nothing was changed.
-    #[error("{0}")]
-    Invalid(String),
-    /// The request does not fit the state, or lacks the consent. Nothing was changed.
-    #[error("{0}")]
-    Refused(String),
-    /// The table cannot be read or written.
-    #[error(transparent)]
-    Store(#[from] ClientError),
-}
-
-use AdministrationError::{Invalid, Refused};
 
 /// One request of an operator, on a voter. The cluster must have the feature `v0-1-5`.
 pub struct Administration {

@@ -11,7 +11,7 @@ use hivemind_sections::internal::is_known_staging_ca;
 use hivemind_sections::{Url, dns_names};
 use instant_acme::LetsEncrypt;
 
-use crate::administration::AdministrationError::{self, Invalid, Refused};
+use crate::administration_error::AdministrationError::{self, Invalid, Refused};
 use crate::fault::quoted;
 use crate::settings::{Ca, Settings};
 use crate::table::Table;

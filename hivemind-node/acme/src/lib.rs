@@ -17,6 +17,7 @@
 
 mod account;
 mod administration;
+mod administration_error;
 mod advice;
 mod certificate;
 mod connection;
@@ -39,5 +40,6 @@ mod system;
 mod table;
 mod task;
 
-pub use administration::{Administration, AdministrationError};
+pub use administration::Administration;
+pub use administration_error::AdministrationError;
 pub use task::AcmeTask;

@@ -9,6 +9,7 @@ pub(crate) struct BufferSizes {
     size: u64,
     busy: u64,
     temp_write: u64,
+    temp_file: Option<u64>,
 }
 
 /// Headers may have 16 KB, and others beside them.
@@ -22,6 +23,7 @@ impl Default for BufferSizes {
             size: 32 << 10,
             busy: 0,
             temp_write: 0,
+            temp_file: None,
         }
     }
 }
@@ -40,6 +42,7 @@ impl BufferSizes {
             ("proxy_buffer_size", Some(&[size])) => self.header = size,
             ("proxy_busy_buffers_size", Some(&[size])) => self.busy = size,
             ("proxy_temp_file_write_size", Some(&[size])) => self.temp_write = size,
+            ("proxy_max_temp_file_size", Some(&[size])) => self.temp_file = Some(size),
             ("proxy_buffers", Some(&[count, size])) => {
                 self.count = count;
                 self.size = size;
@@ -49,7 +52,7 @@ impl BufferSizes {
         true
     }
 
-    /// All four directives on one line. No size is smaller than the operator's.
+    /// The directives on one line. No size is smaller than the operator's.
     pub(crate) fn directives(self) -> String {
         let size = self.size;
         let header = self.header.max(MIN_HEADER);
@@ -58,9 +61,13 @@ impl BufferSizes {
         let temp_write = self.temp_write.max(two_largest);
         // One buffer must stay free while the others are busy.
         let count = self.count.max(busy.div_ceil(size) + 1);
+        let temp_file = self
+            .temp_file
+            .map(|size| format!(" proxy_max_temp_file_size {};", size.max(two_largest)));
         format!(
             "proxy_buffer_size {header}; proxy_buffers {count} {size}; proxy_busy_buffers_size {busy}; \
-             proxy_temp_file_write_size {temp_write};"
+             proxy_temp_file_write_size {temp_write};{}",
+            temp_file.unwrap_or_default()
         )
     }
 }

@@ -93,6 +93,12 @@ impl ForwardingHeaders {
     }
 }
 
+/// Whether an application may believe what a header says about the client.
+pub(crate) fn is_forwarding_header(name: &str) -> bool {
+    let mut all = OURS.iter().chain(&OTHERS);
+    all.any(|known| known.eq_ignore_ascii_case(name))
+}
+
 /// All spellings of a name with `_` in place of at least one `-`.
 fn lookalikes(name: &str) -> Vec<String> {
     let mut spellings = vec![name.to_owned()];

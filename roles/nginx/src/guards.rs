@@ -17,7 +17,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{ConfigVersion, Guard, GuardState, Moment};
+use hivemind_sections::internal::{ConfigVersion, Guard, GuardState, MissingRecords, Moment};
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 
@@ -27,7 +27,7 @@ use crate::config::ownership::RouteChooser;
 use crate::config::sites::Sites;
 use crate::data::{NearRoutes, ProxyData};
 use crate::role::{KnownHost, ProxyState};
-use crate::route_faults::Findings;
+use crate::route_faults::{Findings, RouteFaults};
 use crate::settings::Exclusions;
 
 /// How many hosts of a server name get a copy of a guard. Each copy makes its host publish.
@@ -48,7 +48,29 @@ pub(crate) struct GuardReport {
     pub(crate) in_force: BTreeMap<String, Vec<Guard>>,
     pub(crate) states: Vec<GuardState>,
     /// The records that hosts lack.
-    pub(crate) missing: BTreeMap<NodeName, Vec<Guard>>,
+    missing: BTreeMap<NodeName, Vec<Guard>>,
+}
+
+impl GuardReport {
+    /// All records that hosts lack after an installation with these faults.
+    pub(crate) fn missing_records(&self, faults: &RouteFaults) -> MissingRecords {
+        let mut missing = MissingRecords::new();
+        for (host, uses) in &faults.missing_records {
+            missing
+                .entry(host.clone())
+                .or_default()
+                .uses
+                .clone_from(uses);
+        }
+        for (host, guards) in &self.missing {
+            missing
+                .entry(host.clone())
+                .or_default()
+                .guards
+                .clone_from(guards);
+        }
+        missing
+    }
 }
 
 impl Guards {
@@ -262,13 +284,17 @@ impl<'s, 'a> GuardedSite<'s, 'a> {
                 self.follow_route(winner, Some(&winner.content.route.path), include);
             }
         }
-        let secure = winners
-            .iter()
-            .filter_map(|winner| Some((winner, winner.certificate?)));
-        let Some((winner, certificate)) = secure.min_by_key(|(winner, _)| winner.published())
-        else {
+        let secure = winners.iter().filter(|winner| winner.certificate.is_some());
+        let Some(winner) = secure.min_by_key(|winner| winner.published()) else {
+            // A route that is left out still keeps the certificate in force.
+            for guard in self.active().iter().filter(|guard| guard.path.is_none()) {
+                if let Some(publisher) = self.publishers(guard).first() {
+                    self.follow_route(publisher, None, &guard.name);
+                }
+            }
             return;
         };
+        let certificate = winner.certificate.expect("the route has one");
         let secure = self.of_owners().filter(|claim| claim.certificate.is_some());
         let secure: HashSet<&NodeName> = secure.map(|claim| &claim.host.host).collect();
         if self

@@ -105,7 +105,7 @@ impl ProxyHandle for Handle {
             self.has_installed.notified().await;
             let installed = self.installed.borrow().clone();
             installed.map_or_else(MissingRecords::new, |installed| {
-                installed.faults.missing_records_with(&self.guards.borrow())
+                self.guards.borrow().missing_records(&installed.faults)
             })
         })
     }

@@ -12,6 +12,8 @@ pub(crate) struct HttpBlock {
     pub(crate) has_cache_key: bool,
     /// Whether headers with `_` reach the instances.
     pub(crate) allows_underscores: bool,
+    /// Whether they do so because of `ignore_invalid_headers off`.
+    pub(crate) passes_invalid_headers: bool,
     pub(crate) buffers: BufferSizes,
 }
 
@@ -28,6 +30,7 @@ impl HttpBlock {
         if blocks == ["http"] {
             self.has_server_names_hash |= name.starts_with("server_names_hash_");
             self.has_variables_hash |= name == "variables_hash_bucket_size";
+            self.passes_invalid_headers |= name == "ignore_invalid_headers" && value == "off";
             self.has_cache_key |= name == "proxy_cache_key";
             self.buffers.set(words);
         }

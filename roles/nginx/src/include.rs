@@ -9,6 +9,7 @@ use std::fmt::Write as _;
 use hivemind_template::Template;
 
 use crate::buffer_sizes::BufferSizes;
+use crate::forwarding_headers::is_forwarding_header;
 use crate::syntax::{End, Statement, statements};
 
 /// Starts the comment before the directives of an include.
@@ -84,6 +85,12 @@ impl Include {
         (!text.is_empty()).then(|| Include::new(text))
     }
 
+    /// Whether it has a `rewrite` without a flag, after which nginx looks for another location.
+    pub(crate) fn leaves_after_rewrite(&self) -> bool {
+        let mut all = statements(&self.directives).into_iter();
+        all.any(|statement| statement.name() == "rewrite" && statement.words.len() == 3)
+    }
+
     /// The first named location to which it sends requests, such as `@app`.
     #[cfg(feature = "io")]
     pub(crate) fn named_location(&self) -> Option<String> {
@@ -97,6 +104,13 @@ impl Include {
 /// The comment that precedes an include in the location of a path.
 pub(crate) fn marker(name: &str, path: &str) -> String {
     format!("{MARKER}{name} at \"{path}\".")
+}
+
+/// The path in a line that is a [marker] of this include.
+#[cfg(feature = "io")]
+pub(crate) fn marked_path<'a>(line: &'a str, name: &str) -> Option<&'a str> {
+    let rest = line.strip_prefix(MARKER)?.strip_prefix(name)?;
+    rest.strip_prefix(" at \"")?.strip_suffix("\".")
 }
 
 /// The name and the marker of the include that contains a line of a configuration. Lines count from 1.
@@ -254,7 +268,11 @@ fn inherit(block: &[Directive<'_>], path: &str, is_in_content: bool, text: &mut 
         };
         // nginx allows only the locations within the path, so the one around it gets that path.
         let _ = match directive.location_path() {
-            Some(own) if Some(own) == enclosing => writeln!(text, "location \"{path}\" {{"),
+            Some(own) if Some(own) == enclosing => {
+                let beats_patterns = directive.head.words[1].starts_with("^~");
+                let modifier = if beats_patterns { "^~ " } else { "" };
+                writeln!(text, "location {modifier}\"{path}\" {{")
+            }
             Some((own, _)) if !own.starts_with(path) => continue,
             Some(_) | None => writeln!(text, "{head}"),
         };
@@ -294,6 +312,9 @@ fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &m
     for directive in first {
         let _ = writeln!(text, "{indent}{}", directive.text);
     }
+    for line in gateway_parameters(&kept, &file) {
+        let _ = writeln!(text, "{indent}{line}");
+    }
     for directive in file {
         let Some((head, body)) = directive.block else {
             let _ = writeln!(text, "{indent}{}", directive.text);
@@ -313,6 +334,32 @@ fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &m
     for directive in last {
         let _ = writeln!(text, "{indent}{}", directive.text);
     }
+}
+
+/// FastCGI, uwsgi and SCGI ignore `proxy_set_header`. So a block that has parameters for one of them gets
+/// the same forwarding headers as parameters, which replace those of the client.
+fn gateway_parameters(headers: &[&Directive<'_>], file: &[&Directive<'_>]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for directive in ["fastcgi_param", "uwsgi_param", "scgi_param"] {
+        let own = file.iter().filter(|own| own.name() == directive);
+        let own: Vec<&String> = own.filter_map(|own| own.head.words.get(1)).collect();
+        // Otherwise, ours would replace the parameters that the block inherits.
+        if own.is_empty() {
+            continue;
+        }
+        for header in headers {
+            if let [name, header, value] = &header.head.words[..]
+                && name == "proxy_set_header"
+                && is_forwarding_header(header)
+            {
+                let parameter = format!("HTTP_{}", header.to_ascii_uppercase().replace('-', "_"));
+                if !own.contains(&&parameter) {
+                    lines.push(format!("{directive} {parameter} {value:?} if_not_empty;"));
+                }
+            }
+        }
+    }
+    lines
 }
 
 /// The content of a location. Only the location of a prefix can have further locations in it.

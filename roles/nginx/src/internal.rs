@@ -42,6 +42,6 @@ pub fn configure(
         &Protections::default(),
         Path::new("/"),
     );
-    let missing = findings.faults.missing_records_with(&report);
+    let missing = report.missing_records(&findings.faults);
     (config, findings.problems, missing)
 }

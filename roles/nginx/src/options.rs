@@ -96,6 +96,7 @@ pub(crate) struct TemplateOptions {
     has_variables_hash: bool,
     has_cache_key: bool,
     allows_underscores: bool,
+    passes_invalid_headers: bool,
     /// The directives for the sizes of the buffers.
     buffer_sizes: String,
     forwarding_headers: ForwardingHeaders,
@@ -131,6 +132,7 @@ impl TemplateOptions {
             has_variables_hash: http.has_variables_hash,
             has_cache_key: http.has_cache_key,
             allows_underscores: http.allows_underscores,
+            passes_invalid_headers: http.passes_invalid_headers,
             buffer_sizes: http.buffers.directives(),
             forwarding_headers: ForwardingHeaders::new(!settings.trusted_proxies.is_empty()),
         }

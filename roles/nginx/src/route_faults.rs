@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::internal::{CertificateDemand, MissingRecords, RouteUse};
+use hivemind_sections::internal::{CertificateDemand, RouteUse};
 use hivemind_types::ids::NodeName;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use serde::{Deserialize, Serialize};
 
 use crate::claim::Claim;
-use crate::guards::GuardReport;
 use crate::protections::Protections;
 
 /// The reasons, by server name and path: `example.org/api/`.
@@ -25,7 +24,7 @@ pub(crate) struct RouteFaults {
     pub(crate) failing: BTreeMap<String, String>,
     /// The records that hosts should add to their history.
     #[serde(default)]
-    missing_records: BTreeMap<NodeName, Vec<RouteUse>>,
+    pub(crate) missing_records: BTreeMap<NodeName, Vec<RouteUse>>,
     /// When each certificate expires, by its name, in seconds since 1970.
     #[serde(default)]
     pub(crate) certificate_expiries: BTreeMap<String, u64>,
@@ -46,26 +45,6 @@ pub(crate) fn of_all_proxies(name: &str, message: String) -> Symptom {
 }
 
 impl RouteFaults {
-    /// All records that hosts lack after an installation.
-    pub(crate) fn missing_records_with(&self, guards: &GuardReport) -> MissingRecords {
-        let mut missing = MissingRecords::new();
-        for (host, uses) in &self.missing_records {
-            missing
-                .entry(host.clone())
-                .or_default()
-                .uses
-                .clone_from(uses);
-        }
-        for (host, guards) in &guards.missing {
-            missing
-                .entry(host.clone())
-                .or_default()
-                .guards
-                .clone_from(guards);
-        }
-        missing
-    }
-
     /// The symptom for a problem of the same installation.
     pub(crate) fn symptom(&self, message: String) -> Symptom {
         self.named

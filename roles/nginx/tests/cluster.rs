@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use hivemind_nginx::internal::{Guards, configure};
-use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyState};
+use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyState};
 use hivemind_sections::internal::{MissingRecords, Moment, RouteHistory};
 use hivemind_types::ids::{Index, Seq};
 use hivemind_types::keys::Signature;
@@ -42,7 +42,7 @@ impl Proxy {
         &mut self,
         state: &ProxyState,
         settings: &ConfigSettings,
-    ) -> (Value, Vec<String>, MissingRecords) {
+    ) -> (ProxyConfig, Vec<String>, MissingRecords) {
         let certificate = |name: &str| {
             let files = Certificate {
                 certificate: name.into(),
@@ -68,9 +68,7 @@ impl Proxy {
             ("files", "root /srv;"),
         ];
         includes.retain(|(name, _)| *name != self.missing_file);
-        let (config, problems, missing) =
-            configure(state, &mut self.guards, settings, &exclusions, &includes);
-        (json!(config), problems, missing)
+        configure(state, &mut self.guards, settings, &exclusions, &includes)
     }
 }
 
@@ -272,7 +270,7 @@ impl Cluster {
         let [running, started] = [&self.state, &Nginx.desired(&self.view)].map(|state| {
             let (config, problems, _) = self.proxies[0].clone().follow(state, &self.settings);
             let mut found = Vec::new();
-            for server in config["servers"].as_array().unwrap() {
+            for server in json!(config)["servers"].as_array().unwrap() {
                 for location in server["locations"].as_array().unwrap() {
                     let include = location["include"].as_object();
                     let target = if include.is_some() {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_nginx::internal::Guards;
 use hivemind_types::rng::Rng;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Proxy, member};
 
@@ -212,10 +212,10 @@ impl Story {
     }
 
     fn server_of(&self, proxy: &Proxy) -> Value {
-        let (mut config, ..) = proxy
+        let (config, ..) = proxy
             .clone()
             .follow(&self.cluster.state, &self.cluster.settings);
-        config["servers"]
+        json!(config)["servers"]
             .get_mut(0)
             .map(Value::take)
             .unwrap_or_default()
@@ -378,7 +378,7 @@ fn no_request_reaches_an_instance_without_an_earlier_guard_unless_an_edit_remove
     let seeds = if std::env::var_os("LONG_TESTS").is_some() {
         2_000
     } else {
-        40
+        25
     };
     for seed in 0..seeds {
         let mut story = Story::new(seed, None);

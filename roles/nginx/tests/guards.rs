@@ -148,3 +148,10 @@ fn a_certificate_stays_with_its_server_name_when_its_host_leaves() {
         cluster.expect(&[api], 0);
     }
 }
+
+#[test]
+fn a_guard_of_a_new_host_of_the_site_does_not_wait_for_its_records() {
+    let mut cluster = site(&[SITE], &[SITE]);
+    cluster.publish(4, &[SITE, ADMIN]);
+    cluster.expect(&[SITE, ADMIN], 0);
+}

@@ -87,6 +87,7 @@ async fn every_operation_matches_the_openapi_document() {
             r#"{"ttl_s":60}"#,
         ),
         ("/api/v1/acme/enable", &acme),
+        ("/api/v1/proxy/release", r#"{"route":"a.test/admin/"}"#),
         ("/api/v1/regions/{region}/size", r#"{"voters":3}"#),
         ("/api/v1/grants", r#"{"enabled":false}"#),
         ("/api/v1/sites/away", r#"{"site":"aurora","away_s":60}"#),
@@ -346,6 +347,11 @@ async fn every_operation_matches_the_openapi_document() {
                 // The test keeps the CA, so the cluster cannot rotate it, and no CA was replaced
                 // before.
                 assert_eq!(response.problem(), ApiErrorKind::Conflict, "{path}");
+                continue;
+            }
+            if path.contains("/proxy/release") {
+                // No host is a proxy, so no path is closed. `tests/system/proxy` has one.
+                assert_eq!(response.problem(), ApiErrorKind::Conflict);
                 continue;
             }
             if path.contains("/voters/voter1/remove") {

@@ -77,6 +77,7 @@ const DESTRUCTIVE: &[(&str, &str, i32)] = &[
     ("region delete-copy", "COPY --yes", 1),
     ("region delete", "global --yes", 1),
     ("region delete", "eu", 2),
+    ("routes release", "example.org/admin/", 1),
     ("stream create", "precious", 1),
     ("stream set", "precious --versions 0", 2),
     ("stream set", "precious --max-records 1 --keep 1s --yes", 0),

@@ -56,9 +56,9 @@ const SENT_ONCE: &str = "kv purge a, kv transaction steps.json, stream create ne
 const LOCAL: &str =
     "init, join, restore, backup, signing-key, install-nginx, run-locked, serve-commands";
 
-/// Commands that make a change only with failed work, lost records or a Consul. They send it like
+/// Commands that make a change only with failed work, lost records, a closed path or a Consul. They send it like
 /// one of the commands above.
-const NEED_MORE: &str = "consumer retry, consumer drop, runs retry, region salvage, import consul, consul switch, consul back";
+const NEED_MORE: &str = "consumer retry, consumer drop, runs retry, region salvage, routes release, import consul, consul switch, consul back";
 
 /// Commands that have one exit status for all failures.
 const ONE_STATUS: &str = "once";

@@ -30,6 +30,8 @@ class Echo(BaseHTTPRequestHandler):
             self.send_header("X-Large", "x" * int(query.removeprefix("header=")))
         if query == "unbuffered":
             self.send_header("X-Accel-Buffering", "no")
+        if query.startswith("accel="):
+            self.send_header("X-Accel-Redirect", query.removeprefix("accel="))
         line = b"data: " + body + b"\n\n"
         if path.endswith("/events"):
             self.send_header("Content-Type", "text/event-stream")
@@ -87,7 +89,7 @@ def problems(proxies: Proxies, words: str) -> set[tuple[str, str]]:
 def certify(proxies: Proxies, directory: Path, name: str) -> ssl.SSLContext:
     certificate = issue_certificate(directory, name)
     for proxy in proxies.all:
-        shutil.copytree(directory, proxy.nginx.folder / "certificates" / name)
+        shutil.copytree(directory, proxy.nginx.folder / "certificates" / name, dirs_exist_ok=True)
     return ssl.create_default_context(cafile=certificate)
 
 

@@ -5,6 +5,7 @@ import http.client
 import itertools
 import json
 import select
+import socket
 import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -34,7 +35,7 @@ CHALLENGE = "/.well-known/acme-challenge/token"
 #: What the guides for deploying these programs add to nginx, as far as it is valid in both `http` and `location`.
 ADVISED = {
     "Django": "client_max_body_size 4G; keepalive_timeout 5; sendfile on; proxy_redirect off; proxy_set_header Host $http_host;"
-    "proxy_set_header X-Forwarded-Proto $scheme; proxy_read_timeout 300; proxy_buffering off;",
+    "proxy_set_header X-Forwarded-Proto $scheme; proxy_read_timeout 300; proxy_buffering off; proxy_max_temp_file_size 16k;",
     "Rails": "proxy_buffer_size 128k; proxy_buffers 4 256k; proxy_busy_buffers_size 256k; gzip on; gzip_static on; expires max;"
     'proxy_http_version 1.1; proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection "upgrade";',
     "WordPress": "index index.php; fastcgi_buffers 16 16k; fastcgi_buffer_size 32k; proxy_buffers 32 4k; proxy_busy_buffers_size 8k;"
@@ -63,11 +64,12 @@ def http_block(proxies: Proxies, directives: str) -> Iterator[None]:
             file.unlink()
 
 
-def test_only_a_trusted_proxy_passes_forwarding_headers_on_in_any_spelling(proxies: Proxies) -> None:
+@pytest.mark.parametrize("setting", ["underscores_in_headers on;", "ignore_invalid_headers off;"])
+def test_only_a_trusted_proxy_passes_forwarding_headers_on_in_any_spelling(proxies: Proxies, setting: str) -> None:
     save(proxies, "header", "proxy_set_header X-Team blue;")
     forged = dict.fromkeys(FORGED.split(), "192.0.2.7")
     lookalikes = {name.replace("-", "_", count): "192.0.2.7" for name in forged for count in (1, 2)}
-    with http_block(proxies, "underscores_in_headers on;"):
+    with http_block(proxies, setting):
         publish(proxies, with_include("/header/", "header"), route(SITE, "keepalive") + 'path = "/kept/"\n')
     for proxy, path, accept in itertools.product(proxies.all, ["/", "/header/", "/kept/"], ["*/*", "text/event-stream"]):
         _, text = ask(proxy, "GET", path, forged | lookalikes | {"Accept": accept, "api_key": "1"})
@@ -159,6 +161,60 @@ def test_events_and_the_chunks_of_a_post_arrive_while_their_stream_is_open(proxi
                 has_arrived = select.select([curl.stdout], [], [], 20)[0]
                 curl.terminate()
                 assert has_arrived and curl.stdout.readline() == b"data: \n", (proxy.node.name, version, scheme, path)
+
+
+def test_a_request_that_may_be_a_stream_is_otherwise_treated_like_any_other(proxies: Proxies, tmp_path: Path) -> None:
+    tls = certify(proxies, tmp_path, SITE)
+    includes = {
+        "last": "rewrite ^/last/(.*) /new/$1 last;",
+        "break": "rewrite ^/break/(.*) /new/$1 break;",
+        "into": "rewrite ^/into/(.*) /login/$1;",
+        "files": "try_files $uri /new$uri;",
+        "login": "deny all; error_page 403 =302 https://sso.test/;",
+        "uri": 'if ($uri = "/uri/x") { return 410; }',
+    }
+    for name, text in includes.items():
+        save(proxies, name, text)
+    stopped = route(SITE, service="stopped") + f'path = "/stopped/"\ncertificate = "{SITE}"\n'
+    with http_block(proxies, "error_page 503 /maintenance.html;"):
+        publish(proxies, stopped, *(with_include(f"/{name}/", name) for name in includes))
+    expected = {
+        "/a:b+c?x=%2F": (200, "/a:b+c?x=%2F"),
+        "/a%2Fb//%40": (200, "/a%2Fb//%40"),
+        "/?accel=/new/x": (200, "/new/x"),
+        "/last/x?y": (200, "/new/x?y"),
+        "/break/x": (200, "/new/x"),
+        "/files/x": (200, "/new/files/x"),
+        "/stopped/": (503, "/maintenance.html"),
+        "/into/x": (302, None),
+        "/login": (302, None),
+        "/login/": (302, None),
+        "/uri/x": (410, None),
+        "/.hivemind/stream/0": (404, None),
+    }
+    kinds = [("GET", "*/*"), ("POST", "*/*"), ("GET", "text/event-stream")]
+    for proxy, (method, accept), path in itertools.product(proxies.all, kinds, expected):
+        with contextlib.closing(connect(proxy, SITE, tls)) as connection:
+            connection.request(method, path, headers={"Accept": accept})
+            response = connection.getresponse()
+            body = response.read()
+            received = json.loads(body)["path"] if body.startswith(b"{") else None
+            assert (response.status, received) == expected[path], (proxy.node.name, method, accept, path)
+
+
+def test_an_application_behind_uwsgi_or_fastcgi_gets_no_forged_header(proxies: Proxies) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as application:
+        application.settimeout(60)
+        for module in ("uwsgi", "fastcgi"):
+            save(proxies, module, f"{module}_param PATH_INFO $uri; {module}_pass 127.0.0.1:{application.getsockname()[1]};")
+        publish(proxies, with_include("/uwsgi/", "uwsgi"), with_include("/fastcgi/", "fastcgi"))
+        for proxy, path in itertools.product(proxies.all, ["/uwsgi/", "/fastcgi/"]):
+            with ThreadPoolExecutor() as client:
+                client.submit(ask, proxy, "GET", path, dict.fromkeys(FORGED.split(), "192.0.2.7"))
+                with application.accept()[0] as connection:
+                    request = connection.recv(65536)
+            assert STRANGER.encode() in request and b"192.0.2.7" not in request, request
+            assert "could not build" not in proxy.nginx.log.read_text()
 
 
 def test_twelve_slow_downloads_complete_and_hold_no_worker_of_gunicorn(proxies: Proxies, tmp_path: Path) -> None:

@@ -121,6 +121,7 @@ def test_a_guarded_path_keeps_its_last_publisher_and_without_it_is_closed_until_
     for proxy in (shop.first, later):
         assert [shop.get("c.test", path, proxy) for path in ("/", "/admin", "/admin/", "/Admin/")] == ["blue", "503", "503", "404"]
 
+    assert "voter" in refusal(later, "routes", "release", "c.test/admin/")
     assert "without the include staff" in shop.first.hivemind("routes", "release", "c.test/admin/")
     assert [shop.get("c.test", "/admin/", proxy) for proxy in (shop.first, later)] == ["blue", "blue"]
     shop.wait_for_record(other, '"is_released":true')

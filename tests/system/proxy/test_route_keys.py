@@ -116,6 +116,15 @@ def test_an_invalid_edit_changes_nothing_and_a_file_that_was_never_valid_closes_
     until(lambda: len(problems(proxies, "`admin` keeps its last valid version")) == 3)
 
 
+def test_an_edit_that_fits_only_one_of_its_paths_is_invalid(proxies: Proxies) -> None:
+    save(proxies, "twice", "deny all;")
+    publish(proxies, with_include("/a/", "twice"), with_include("/b/", "twice"))
+    save(proxies, "twice", "location /a/x { deny all; }")
+    assert re.search("`twice`.* is outside location", refusal(proxies.founder, "check"))
+    until(lambda: len(problems(proxies, "`twice` keeps its last valid version")) == 3)
+    assert {get(proxy, path).status for proxy in proxies.all for path in ("/a/", "/b/")} == {403}
+
+
 def test_a_typo_in_an_include_costs_no_request_even_after_a_restart(proxies: Proxies) -> None:
     proxy = proxies.all[0]
     save(proxies, "typo", "add_header X-Version 1;")
@@ -150,7 +159,7 @@ def test_a_longer_path_inherits_the_rules_of_an_include_but_not_its_content(prox
     (tmp_path / "index.html").write_text("page")
     (tmp_path / "users").write_text("ann:{PLAIN}secret\n")
     spa = f"root {tmp_path}; try_files $uri /index.html; expires 1d; auth_basic Staff; auth_basic_user_file {tmp_path}/users;"
-    save(proxies, "spa", spa + r" location /api/private/ { deny all; } location /docs/ { deny all; } location ~ \.bak$ { deny all; }")
+    save(proxies, "spa", spa + r" location /api/private/ { deny all; } location ^~ /docs/ { deny all; } location ~ \.bak$ { deny all; } location ~ \.csv$ { }")
     root = f'[[http]]\nnames = ["{SITE}"]\ninclude = "spa"\n'
     proxies.publish(instances(ECHO_PORT) + root + "".join(route(SITE) + f'path = "{path}"\n' for path in ("/api/", "/docs/search/")))
     for proxy in proxies.all:
@@ -159,7 +168,7 @@ def test_a_longer_path_inherits_the_rules_of_an_include_but_not_its_content(prox
         answer = get(proxy, "/api/orders", PASSWORD)
         assert (answer.json()["path"], answer.headers["Expires"]) == ("/api/orders", None)
         for headers in (PASSWORD, PASSWORD | {"Accept": "text/event-stream"}):
-            assert [get(proxy, path, headers).status for path in ("/api/private/", "/docs/search/x", "/api/a.bak")] == [403] * 3
+            assert [get(proxy, path, headers).status for path in ("/api/private/", "/docs/search/x.csv", "/api/a.bak")] == [403] * 3
 
 
 def test_a_route_that_has_worked_is_a_critical_problem_of_the_proxy_that_lacks_its_file(proxies: Proxies) -> None:
@@ -198,7 +207,7 @@ def test_a_route_that_loses_its_service_is_critical_unless_that_is_drained(proxi
 
 def test_no_spelling_of_a_path_gets_around_its_include(proxies: Proxies) -> None:
     save(proxies, "closed", "deny all;")
-    own_spelling = route(SITE) + 'path = "/Admin/Help/"\n'
+    own_spelling = "".join(route(SITE) + f'path = "{path}"\n' for path in ("/Admin/Help/", "/admin"))
     publish(proxies, with_include("/admin/", "closed", "buffering"), with_include("/a+b/c", "closed"), own_spelling)
     closed = """/admin /admin?x /admin/ //admin/ /%61dmin/ /admin%2fx /x/../admin/ /./admin/ /admin/../x /admin/%2e%2e/x /admin/..%2fx
         /admin/x/%2E./.. /ADMIN/ /Admin /admin;x/ /admin%3bx /;/admin/ /x/..;/admin/ /admin\\x /\\admin/ /admin%20 /admin%0a

@@ -19,7 +19,7 @@ use super::fault_tolerance::keep_last_working_copy;
 use super::members::{MEMBER_NAME, unknown_member};
 use super::records::queue::require_empty_queue;
 use super::refusal_error::refusal_error;
-use super::services::route_guards::keep_last_publisher;
+use super::route_guards::keep_last_publisher;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};

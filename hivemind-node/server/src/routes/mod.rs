@@ -20,6 +20,7 @@ mod recovery;
 mod refusal_error;
 mod regions;
 mod registry;
+mod route_guards;
 mod runs;
 pub(crate) mod security;
 mod services;
@@ -54,7 +55,7 @@ static RESOURCES: &[&[Route]] = &[
     status::health::ROUTES,
     services::host_services::ROUTES,
     services::route_list::ROUTES,
-    services::route_guards::ROUTES,
+    route_guards::ROUTES,
     services::http_routes::ROUTES,
     services::listeners::ROUTES,
     member_actions::ROUTES,

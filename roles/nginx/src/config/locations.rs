@@ -20,6 +20,8 @@ pub(crate) struct Location {
     /// The host that published the route.
     host: NodeName,
     pub(crate) path: String,
+    /// Its position among those of its server.
+    pub(super) number: usize,
     /// Whether only HTTPS is allowed.
     pub(super) tls: bool,
     /// A route with an include or a redirect has none here. So a template that lacks these fields
@@ -34,6 +36,8 @@ pub(crate) struct Location {
     /// Whether the route names or inherits an include, even if that is not usable.
     #[serde(skip)]
     pub(super) has_include: bool,
+    #[serde(skip)]
+    pub(super) names_include: bool,
 }
 
 /// The include of a route.
@@ -109,6 +113,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
         let mut location = Location {
             host: claim.host.host.clone(),
             path: claim.path.to_string(),
+            number: 0,
             tls: tls == Tls::Yes && !content.options.allows_http,
             target: Target::none_with(&content.route.service, content.options),
             // The values are written in quotes.
@@ -118,6 +123,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             include: None,
             redirect: None,
             has_include: content.include.is_some(),
+            names_include: content.include.is_some(),
         };
         if let Some(guard) = claim.lost_guard {
             location.tls = tls == Tls::Yes;
@@ -241,12 +247,14 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
                     .add_own_problem(&format!("include/{name}"), problem);
             }
         }
-        let target = match claim.content.service {
+        let mut target = match claim.content.service {
             Some(service) if !include.responds_itself => {
                 self.target(claim, service, !include.has_resolver)
             }
-            _ => Target::of_include(),
+            _ => Target::of_include(claim.content.options),
         };
+        // The copy of the location ends with `break`, which would keep such a request there.
+        target.moves_streams &= !include.leaves_after_rewrite();
         Some(IncludedFile {
             name: name.to_owned(),
             marker: marker(name, &claim.path),

@@ -38,7 +38,7 @@ pub(crate) struct Server {
     https_rules: Vec<HttpsRule>,
 }
 
-/// The path of a route without its final slash, if no route has exactly that path.
+/// The path of a route without its final slash, unless a route at exactly that path serves it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct Folder {
     path: String,
@@ -53,9 +53,13 @@ impl Server {
     fn find_folder_routes(&mut self) {
         let locations = &self.locations;
         self.folders.retain(|folder| {
-            locations
-                .iter()
-                .all(|location| location.path != folder.path)
+            let names_include = |path: &str| {
+                let location = locations.iter().find(|location| location.path == path)?;
+                Some(location.names_include)
+            };
+            // A route without the slash takes that path over, but does not open it.
+            let is_guarded = names_include(&format!("{}/", folder.path)) == Some(true);
+            names_include(&folder.path).is_none_or(|has_own| is_guarded && !has_own)
         });
         for folder in &mut self.folders {
             // Many applications serve `/admin` like `/admin/`.
@@ -153,9 +157,9 @@ fn server<'a>(
             .iter()
             .rfind(|(path, _)| claim.path.starts_with(path));
         let enclosing = enclosing.map(|(_, include)| *include);
-        server
-            .locations
-            .push(builder.location(claim, certificate, enclosing));
+        let mut location = builder.location(claim, certificate, enclosing);
+        location.number = server.locations.len();
+        server.locations.push(location);
     }
     if server.certificate.is_some() {
         if !server.is_automatic {

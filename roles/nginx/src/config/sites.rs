@@ -70,6 +70,8 @@ fn mark_served<'a>(claims: &mut [Claim<'a>], own_since: fn(&Claim<'a>) -> Moment
     let since = claims.iter().map(own_since).chain(recorded).min();
     let has_records = claims.iter().any(|claim| claim.record().is_some());
     let mut proven = Vec::new();
+    // The age of the newest route that has been in use at each path.
+    let mut newest: BTreeMap<String, Moment> = BTreeMap::new();
     for (position, claim) in claims.iter_mut().enumerate() {
         claim.site_since = since.expect("there is a claim");
         // The first host gets no record while it is the only one.
@@ -77,19 +79,36 @@ fn mark_served<'a>(claims: &mut [Claim<'a>], own_since: fn(&Claim<'a>) -> Moment
             claim.standing = Standing::HasServed;
             proven.push(position);
         }
+        if let Some(record) = claim.site_record() {
+            let since = newest.entry(claim.path.to_string()).or_default();
+            *since = record.route_since.max(*since);
+        }
     }
     for position in 0..claims.len() {
         let claim = &claims[position];
-        if claim.standing == Standing::HasServed || (has_records && claim.always_gets_records()) {
+        if claim.standing == Standing::HasServed {
+            continue;
+        }
+        let mut proven = proven.iter().map(|other| &claims[*other]);
+        let is_equal = |other: &Claim<'a>| {
+            let is_in_use = other.site_record().map_or(!has_records, |record| {
+                record.is_current && newest.get(&*other.path) == Some(&record.route_since)
+            });
+            is_in_use && other.path == claim.path && other.has_same_route(claim)
+        };
+        if has_records && claim.always_gets_records() {
+            // Its own record may still be on the way, and its other paths must not wait for that.
+            if proven.any(is_equal) {
+                claims[position].standing = Standing::Owner;
+            }
             continue;
         }
         // Without a record, the best evidence is a route that it shares with such a host, or once did.
-        let is_shared_with = |other: &Claim<'a>| {
+        let was_equal = |other: &Claim<'a>| {
             claim.continues_route_of(other)
-                || (other.path == claim.path
-                    && (other.has_same_route(claim) || other.continues_route_of(claim)))
+                || (other.path == claim.path && other.continues_route_of(claim))
         };
-        if proven.iter().any(|other| is_shared_with(&claims[*other])) {
+        if proven.any(|other| is_equal(other) || was_equal(other)) {
             claims[position].standing = Standing::HasServed;
         }
     }
@@ -97,7 +116,7 @@ fn mark_served<'a>(claims: &mut [Claim<'a>], own_since: fn(&Claim<'a>) -> Moment
 
 fn mark_owners(claims: &mut [Claim<'_>], is_shared: bool) {
     let owners: HashSet<&NodeName> = (claims.iter())
-        .filter(|claim| claim.standing == Standing::HasServed)
+        .filter(|claim| claim.standing != Standing::Stranger)
         .map(|claim| &claim.host.host)
         .collect();
     for claim in claims {

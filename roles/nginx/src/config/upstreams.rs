@@ -103,8 +103,10 @@ pub(crate) struct Target {
     /// Whether nginx also asks DNS for IPv6 addresses.
     dns_ipv6: bool,
     tries: usize,
-    /// Whether responses may be buffered, so that streams need a location of their own.
+    /// Whether the route allows buffering.
     is_buffered: bool,
+    /// Whether the requests for streams move to a copy of the location without buffering.
+    pub(super) moves_streams: bool,
     #[serde(flatten)]
     pub(crate) options: RouteOptions,
 }
@@ -128,9 +130,10 @@ impl Target {
     }
 
     /// The target of an include that responds itself.
-    pub(crate) fn of_include() -> Self {
+    pub(crate) fn of_include(options: RouteOptions) -> Self {
         Target {
             kind: TargetKind::Include,
+            is_buffered: !options.unbuffered,
             ..Target::none("")
         }
     }
@@ -210,6 +213,7 @@ impl<'a> Upstreams<'a> {
                 dns_name,
                 dns_ipv6: address.is_ipv6(),
                 is_buffered,
+                moves_streams: is_buffered,
                 ..none
             };
         }
@@ -236,6 +240,7 @@ impl<'a> Upstreams<'a> {
             group_variable: upstream.group_variable.clone(),
             tries: upstream.tries,
             is_buffered,
+            moves_streams: is_buffered,
             ..none
         }
     }

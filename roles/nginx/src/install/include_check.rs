@@ -1,6 +1,9 @@
 //! Tests the includes of this machine for `hivemind check`, without a daemon and without changing what
 //! nginx serves.
 
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::fs;
 use std::path::PathBuf;
 
 use super::candidate::Candidate;
@@ -8,7 +11,7 @@ use super::include_files::IncludeFiles;
 use super::main_file::MainFile;
 use super::program::Program;
 use super::{InstallError, InstallFiles, file_error};
-use crate::include::Include;
+use crate::include::{Include, marked_path};
 
 /// The result for the includes that routes have named on this proxy.
 #[derive(Debug, Default)]
@@ -39,7 +42,7 @@ pub(crate) async fn check(files: &InstallFiles, directory: PathBuf) -> IncludeCh
             }
         };
         let path = includes.path_of(&name).expect("the directory is set");
-        match refusal(files, &include).await {
+        match refusal(files, &name, &include).await {
             Ok(None) => {}
             Ok(Some(reason)) => result.errors.push(format!(
                 "the include `{name}`: nginx refuses {}: {reason}",
@@ -56,19 +59,30 @@ pub(crate) async fn check(files: &InstallFiles, directory: PathBuf) -> IncludeCh
 }
 
 /// Why nginx refuses an include in a server beside the installed ones, if it does.
-async fn refusal(files: &InstallFiles, include: &Include) -> Result<Option<String>, InstallError> {
+async fn refusal(
+    files: &InstallFiles,
+    name: &str,
+    include: &Include,
+) -> Result<Option<String>, InstallError> {
     let main_file = MainFile::read(&files.main_file)
         .map_err(|error| file_error("read", &files.main_file, error))?;
     let label = format!("check-{}", std::process::id());
     let candidate = Candidate::new(files, &label, Program::find(&files.program)?, &main_file)?;
     // nginx creates the socket even for a test, and removes it.
     let socket = std::env::temp_dir().join(format!("hivemind-{label}"));
+    let installed = fs::read_to_string(&files.config)
+        .map_err(|error| file_error("read", &files.config, error))?;
+    let paths = own_paths(&installed, name);
     let config = |directives: &str| {
-        format!(
-            "include \"{}\";\nserver {{\nlisten \"unix:{}\";\nlocation / {{\n{directives}}}\n}}\n",
+        let mut text = format!(
+            "include \"{}\";\nserver {{\nlisten \"unix:{}\";\n",
             files.config.display(),
             socket.display()
-        )
+        );
+        for path in &paths {
+            let _ = writeln!(text, "location \"{path}\" {{\n{directives}}}");
+        }
+        text + "}\n"
     };
     let Err(reason) = candidate.test(&config(&include.directives)).await? else {
         return Ok(None);
@@ -82,4 +96,19 @@ async fn refusal(files: &InstallFiles, include: &Include) -> Result<Option<Strin
     Ok(Some(
         reason.split(&place).next().unwrap_or(&reason).to_owned(),
     ))
+}
+
+/// The paths at which a configuration has an include, without the longer ones, which may only inherit it.
+/// If it has none, `/` allows any nested location.
+fn own_paths<'a>(config: &'a str, name: &str) -> Vec<&'a str> {
+    let all: BTreeSet<&str> = config
+        .lines()
+        .filter_map(|line| marked_path(line.trim(), name))
+        .collect();
+    let mut paths = Vec::from_iter(all);
+    paths.dedup_by(|longer, shorter| longer.starts_with(*shorter));
+    if paths.is_empty() {
+        paths.push("/");
+    }
+    paths
 }

@@ -11,9 +11,11 @@ use hivemind_api::model::{
 use hivemind_core::ids::NodeName;
 use hivemind_core::internal::host_list;
 use hivemind_core::view::View;
+use hivemind_core::wire::command::Refusal;
 use hivemind_runtime::internal::release_guard;
 use tokio::time::{Instant, sleep};
 
+use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::peers::proxy_states::{States, ask_proxies};
@@ -22,7 +24,7 @@ use crate::request::context::RequestContext;
 /// The pause before the proxies are asked whether they have released a route.
 const POLL: Duration = Duration::from_millis(100);
 
-pub(crate) const ROUTES: &[Route] = &[Operation::voter_change::<ReleaseRouteResult>(
+pub(super) const ROUTES: &[Route] = &[Operation::voter_change::<ReleaseRouteResult>(
     "/api/v1/proxy/release",
     "releaseHttpRoute",
     "End an include or a certificate whose last publisher is gone",
@@ -32,7 +34,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::voter_change::<ReleaseRouteResu
 
 /// Refuses to remove the last host that publishes a path with an include, while other hosts serve
 /// its server name. If no proxy responds, the removal proceeds, and the path gets the status 503.
-pub(crate) async fn keep_last_publisher(
+pub(super) async fn keep_last_publisher(
     request: &RequestContext,
     view: &View,
     host: &NodeName,
@@ -66,6 +68,9 @@ pub(crate) async fn keep_last_publisher(
 async fn release(request: &RequestContext) -> Result<Response, ApiError> {
     let ReleaseRouteBody { route } = request.body()?;
     let view = request.view()?;
+    if !view.cluster_state.is_voter(view.node) {
+        return Err(refusal_error(request, &Refusal::NotAVoter));
+    }
     let node = &request.app.handle;
     let mut proxies = ask_proxies(node, &view).await;
     let Some(guard) = keeping(&proxies, &route).into_values().next().cloned() else {
