@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
-use clap::{ArgAction, Args, FromArgMatches as _, Parser, Subcommand};
+use clap::{ArgAction, Parser};
 use hivemind_api::DEFAULT_HTTP_PORT;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
@@ -26,37 +26,29 @@ pub const DNS_PREFIX: &str = "dns";
 /// host files. Then it reads commands from standard input, also those of the CLI `hivemind`; type
 /// `help` for a list.
 #[derive(Clone, Debug, Parser)]
-#[command(name = "hivemind-lite", version = hivemind_daemon::VERSION, args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
+#[command(name = "hivemind-lite", version = hivemind_daemon::VERSION)]
 #[command(
     after_help = "Examples:\n  hivemind-lite --demo\n  hivemind-lite --hosts examples/hosts.d --zone hive. --zone example.org."
 )]
-pub struct Cli {
-    /// A hidden subcommand that starts another program.
-    #[command(subcommand)]
-    pub moved: Option<MovedCommand>,
-    /// The arguments for running a cluster.
-    #[command(flatten)]
-    pub run: RunArgs,
-}
-
-/// Subcommands that are programs of their own now.
-#[derive(Clone, Debug, Subcommand)]
-pub enum MovedCommand {
-    /// The simulator, which is the program `hivemind-sim`
-    #[command(hide = true, disable_help_flag = true)]
-    Sim {
-        /// The arguments for the simulator.
-        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
-        arguments: Vec<String>,
-    },
-}
-
-/// The arguments for running a cluster, as typed.
-#[derive(Clone, Debug, Args)]
 pub struct RunArgs {
+    /// Start a live example: hosts with web servers and health checks, keys, a stream, log
+    /// messages and a region
+    #[arg(long, conflicts_with_all = ["hosts", "check"])]
+    pub demo: bool,
+    /// Spread the nodes over the sites oslo and bergen and the ship aurora, by the numbers in their
+    /// names. Each site gets a DNS server
+    #[arg(long, conflicts_with = "check")]
+    pub sites: bool,
+    /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
+    #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
+    pub regions: Vec<RegionName>,
+    /// Loopback address of the Consul-compatible API. Default: 127.0.0.1:8500, or any port
+    /// if the HTTP API has port 0
+    #[arg(long, value_name = "ADDRESS")]
+    pub consul_listen: Option<SocketAddr>,
     /// Directory of host files. Each *.toml file describes one host; changes are published when a file
     /// is saved
-    #[arg(long, value_name = "DIR", required_unless_present = "check")]
+    #[arg(long, value_name = "DIR", required_unless_present_any = ["check", "demo"])]
     pub hosts: Option<PathBuf>,
     /// DNS zone to serve; can be repeated. The first is the cluster's own, and hosts can publish
     /// records in all of them
@@ -93,40 +85,6 @@ pub struct RunArgs {
     /// Log more to standard error; use it twice to log everything
     #[arg(short, long, action = ArgAction::Count)]
     pub verbose: u8,
-}
-
-/// Further arguments of the program. They are not in [`RunArgs`], because other programs construct
-/// that.
-#[derive(Clone, Debug, Default, Args)]
-#[command(about = None, long_about = None)]
-#[non_exhaustive]
-pub struct ExtraArgs {
-    /// Start a live example: hosts with web servers and health checks, keys, a stream, log
-    /// messages and a region
-    #[arg(long, conflicts_with_all = ["hosts", "check"], display_order = 0)]
-    pub demo: bool,
-    /// Spread the nodes over the sites oslo and bergen and the ship aurora, by the numbers in their
-    /// names. Each site gets a DNS server
-    #[arg(long, conflicts_with = "check")]
-    pub sites: bool,
-    /// Region in which the voters take part, for `hivemind region create NAME`; can be repeated
-    #[arg(long = "region", value_name = "NAME", value_parser = RegionName::new)]
-    pub regions: Vec<RegionName>,
-    /// Loopback address of the Consul-compatible API. Default: 127.0.0.1:8500, or any port
-    /// if the HTTP API has port 0
-    #[arg(long, value_name = "ADDRESS")]
-    pub consul_listen: Option<SocketAddr>,
-}
-
-/// Parses the command line of the binary. Ends the process if it is invalid, or asks for help.
-pub fn parse_command_line() -> (Cli, ExtraArgs) {
-    let command = Cli::augment_args(ExtraArgs::augment_args(clap::Command::new("hivemind-lite")));
-    let matches = command
-        .mut_arg("hosts", |hosts| hosts.required_unless_present("demo"))
-        .get_matches();
-    Cli::from_arg_matches(&matches)
-        .and_then(|cli| Ok((cli, ExtraArgs::from_arg_matches(&matches)?)))
-        .unwrap_or_else(|error| error.exit())
 }
 
 /// The checked arguments for running a cluster.
@@ -273,9 +231,8 @@ mod tests {
     use super::*;
 
     fn parse(arguments: &[&str]) -> Result<RunOptions, ArgsError> {
-        Cli::try_parse_from([&["hivemind-lite"], arguments].concat())
+        RunArgs::try_parse_from([&["hivemind-lite"], arguments].concat())
             .unwrap()
-            .run
             .resolve()
     }
 
@@ -328,11 +285,11 @@ mod tests {
 
     #[test]
     fn the_folder_of_host_files_is_required_except_for_a_check() {
-        let error = Cli::try_parse_from(["hivemind-lite"]).unwrap_err();
+        let error = RunArgs::try_parse_from(["hivemind-lite"]).unwrap_err();
         assert_eq!(
             error.kind(),
             clap::error::ErrorKind::MissingRequiredArgument
         );
-        assert!(Cli::try_parse_from(["hivemind-lite", "--check", "a.toml", "b.toml"]).is_ok());
+        assert!(RunArgs::try_parse_from(["hivemind-lite", "--check", "a.toml", "b.toml"]).is_ok());
     }
 }

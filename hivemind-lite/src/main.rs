@@ -2,13 +2,13 @@
 //! the daemon, so a release has one file.
 
 use std::fmt::Debug;
-use std::os::unix::process::CommandExt as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::Parser as _;
 use hivemind_core::printable::Printable;
-use hivemind_lite::args::{ExtraArgs, MovedCommand, RunArgs, parse_command_line};
+use hivemind_lite::args::RunArgs;
 use hivemind_lite::output::TerminalOutput;
 use hivemind_lite::run;
 use tracing::field::Field;
@@ -28,25 +28,11 @@ fn main() -> ExitCode {
     match &*path.file_name().unwrap_or_default().to_string_lossy() {
         name if name.starts_with("hivemind-node") => hivemind_daemon::main(),
         name if name.starts_with("hivemind") && !name.contains("lite") => hivemind_cli::main(),
-        _ => lite(),
+        _ => run_cluster(&RunArgs::parse()),
     }
 }
 
-fn lite() -> ExitCode {
-    let (cli, extra) = parse_command_line();
-    match cli.moved {
-        Some(MovedCommand::Sim { arguments }) => {
-            let error = hivemind_storage::legacy::simulator_command(&arguments).exec();
-            eprintln!(
-                "cannot start hivemind-sim: {error}; build it with `cargo build --release -p hivemind-sim`"
-            );
-            ExitCode::from(run::USAGE_ERROR)
-        }
-        None => run_cluster(&cli.run, &extra),
-    }
-}
-
-fn run_cluster(args: &RunArgs, extra: &ExtraArgs) -> ExitCode {
+fn run_cluster(args: &RunArgs) -> ExitCode {
     hivemind_server::raise_file_limit();
     // The log uses it until the end of the process.
     let output: &'static TerminalOutput = match TerminalOutput::new() {
@@ -58,12 +44,12 @@ fn run_cluster(args: &RunArgs, extra: &ExtraArgs) -> ExitCode {
         output.flush(None);
         return code;
     }
-    let code = start_and_run(args, extra, output);
+    let code = start_and_run(args, output);
     output.flush(Some(FLUSH_TIMEOUT));
     code
 }
 
-fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOutput) -> ExitCode {
+fn start_and_run(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
     start_log(args.verbose, output);
     let runtime = match tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -75,7 +61,7 @@ fn start_and_run(args: &RunArgs, extra: &ExtraArgs, output: &'static TerminalOut
             return ExitCode::FAILURE;
         }
     };
-    let code = runtime.block_on(run::run_program(args, extra, output));
+    let code = runtime.block_on(run::run_program(args, output));
     // Do not wait for the thread that reads standard input: a blocking read cannot be cancelled.
     hivemind_runtime::internal::shut_down_promptly(runtime);
     code

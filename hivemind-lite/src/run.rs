@@ -10,7 +10,7 @@ use tokio::net::TcpSocket;
 use tokio::sync::watch;
 use tokio::time::{Instant, interval_at, sleep_until};
 
-use crate::args::{ExtraArgs, RunArgs, RunOptions};
+use crate::args::{RunArgs, RunOptions};
 use crate::cli_folder::CliFolder;
 use crate::cluster::{Cluster, Extras, PrepareError, SITES, StartupError, StartupProgress};
 use crate::console::session::Session;
@@ -94,14 +94,10 @@ pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCo
 
 /// Like [`run`], with all features of the binary `hivemind-lite`. Only that can call it, because
 /// it starts itself as the CLI.
-pub async fn run_program(
-    args: &RunArgs,
-    extra: &ExtraArgs,
-    output: &'static TerminalOutput,
-) -> ExitCode {
+pub async fn run_program(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
     let tool = CliFolder::create().map(Arc::new);
     let start_demo = || Demo::start(tool.clone()?, output).map_err(|error| error.to_string());
-    let demo = match extra.demo.then(start_demo).transpose() {
+    let demo = match args.demo.then(start_demo).transpose() {
         Ok(demo) => demo,
         Err(error) => return exit_code(Err(RunError::Demo(error)), output),
     };
@@ -109,7 +105,7 @@ pub async fn run_program(
         .as_ref()
         .map(Demo::host_files)
         .or_else(|| args.hosts.clone());
-    let dns = if extra.sites {
+    let dns = if args.sites {
         args.dns.max(SITES.len() as u16)
     } else {
         args.dns
@@ -130,13 +126,13 @@ pub async fn run_program(
     let tool = tool
         .inspect_err(|error| output.notice(&format!("CLI commands do not work here: {error}")))
         .ok();
-    let regions = extra
+    let regions = args
         .regions
         .iter()
         .cloned()
-        .chain(extra.demo.then(Demo::region))
+        .chain(args.demo.then(Demo::region))
         .collect();
-    let wanted = extra.consul_listen.unwrap_or(
+    let wanted = args.consul_listen.unwrap_or(
         (
             Ipv4Addr::LOCALHOST,
             if options.http.port() == 0 {
@@ -164,7 +160,7 @@ pub async fn run_program(
                 commands: demo.as_ref().map(Demo::commands).unwrap_or_default(),
                 regions,
                 consul,
-                has_sites: extra.sites,
+                has_sites: args.sites,
                 is_demo: demo.is_some(),
             },
             demo.as_ref(),

@@ -29,13 +29,6 @@ impl HttpListener {
         self.0.with_socket(path).map(HttpListener)
     }
 
-    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had.
-    /// Default: no.
-    #[must_use]
-    pub fn with_former_names(self, has_former_names: bool) -> Self {
-        HttpListener(self.0.with_former_names(has_former_names))
-    }
-
     /// The bound address, with the port that the system chose.
     pub fn local_addr(&self) -> SocketAddr {
         self.0.settings().listen

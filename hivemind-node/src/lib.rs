@@ -1,7 +1,6 @@
 #![doc = include_str!("../README.md")]
 
-// This crate only chooses what is public. The code is in the crates beside it. Hidden names were
-// public in a released version.
+// This crate only chooses what is public. The code is in the crates beside it.
 pub mod client;
 pub mod http;
 #[cfg(feature = "http")]
@@ -48,10 +47,6 @@ pub use hivemind_runtime::{
     SecretCreationError, Seed, SeedError, ServeError, Services, StateMachine, StateMachineError,
     StateMachineVersion, StateWatch, StopReason,
 };
-#[doc(hidden)]
-pub use hivemind_runtime::{
-    CaRotationError, CopyStatus, RecoveryKey, RecoveryStatement, RecoveryTextError,
-};
 #[doc(inline)]
 pub use hivemind_sections::{
     HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceInstances,
@@ -82,48 +77,6 @@ pub mod settings_file {
         HttpTable, InvalidSetting, LogFormat, LogLevel, LogTable, NodeSettings, SOCKET_FILE,
         SettingsFileError, SourceAddress, SyslogServer, SyslogSource, SyslogTable, format_duration,
         parse_duration, settings_reference, settings_template,
-    };
-}
-
-#[doc(hidden)]
-pub mod certificates {
-    pub use hivemind_pki::{
-        CERTIFICATE_GRACE, CERTIFICATE_LIFETIME, CaError, CertificateAuthority,
-        CertificateFileError, Fingerprint, NodeIdentity, RequestError, Validity,
-        certificate_request, parse_spiffe_cluster,
-    };
-}
-
-#[doc(hidden)]
-pub mod enroll {
-    pub use hivemind_runtime::enroll::{
-        EnrollError, JoinToken, MAX_TOKEN_ADDRESSES, TokenError, TokenFileError, enroll,
-    };
-}
-
-#[doc(hidden)]
-pub mod node_keys {
-    pub use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
-}
-
-#[doc(hidden)]
-pub mod registry {
-    pub use hivemind_api::registry::{
-        Endpoint, Entry, EntryError, EntryName, EntryNameError, EntryPath, TABLE, hide_password,
-    };
-}
-
-#[doc(hidden)]
-pub mod storage {
-    pub use hivemind_storage::{NodeKey, OpenError, Storage, WriteError, Written};
-}
-
-#[doc(hidden)]
-pub mod transport {
-    pub use hivemind_transport::{
-        BindError, ConnectionRefusal, DiscardReason, FrameTraffic, HandshakeLimit, IdentityError,
-        Inbox, PartitionFilter, PeerPriority, SendOutcome, TrafficByChannel, Transport,
-        TransportEvent, TransportSettings, TransportStats, WireVersions,
     };
 }
 

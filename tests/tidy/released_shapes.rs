@@ -4,16 +4,11 @@
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
-const SHAPES: [&str; 9] = [
+const SHAPES: [&str; 4] = [
     "CheckDefinition",
     "CheckTarget",
     "HealthCheck",
-    "InstanceChange",
     "InstanceList",
-    "InstanceRequest",
-    "ServiceChange",
-    "ServiceHost",
-    "ServiceRequest",
 ];
 const PARTIAL_READS: [&str; 3] = [
     "ServiceSection::decode",
@@ -22,8 +17,7 @@ const PARTIAL_READS: [&str; 3] = [
 ];
 
 /// The files that define, export or convert them.
-const EDGE: [&str; 7] = [
-    "hivemind-node/api/src/legacy.rs",
+const EDGE: [&str; 6] = [
     "roles/host/src/file/mod.rs",
     "roles/host/src/file/released.rs",
     "roles/host/src/services/store.rs",

@@ -17,9 +17,9 @@ use anyhow::{Context, Result, bail};
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::machine::Destination;
-use hivemind_node::certificates::CertificateAuthority;
-use hivemind_node::node_keys::Ed25519Keys;
-use hivemind_node::transport::{Inbox, Transport, TransportEvent, TransportSettings};
+use hivemind_pki::CertificateAuthority;
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_transport::{Inbox, Transport, TransportEvent, TransportSettings};
 
 /// Pause between two exchanges. It exceeds the longest delay of an acknowledgement (25 ms, RFC 9000
 /// section 18.2).

@@ -17,7 +17,6 @@ use super::supervisor_messages::SupervisorError;
 #[derive(Debug)]
 pub(super) struct HttpAddress {
     settings: HttpSettings,
-    has_former_names: bool,
     state: Mutex<EndpointState>,
     /// The cluster, as soon as it exists.
     pub(super) nodes: OnceLock<Weak<dyn LiteNodes>>,
@@ -35,11 +34,7 @@ enum EndpointState {
 
 impl HttpAddress {
     /// Binds the address before any node starts, so that an error is reported early.
-    pub(super) fn bind(
-        listen: SocketAddr,
-        dns_ports: Vec<u16>,
-        has_former_names: bool,
-    ) -> Result<Self, HttpBindError> {
+    pub(super) fn bind(listen: SocketAddr, dns_ports: Vec<u16>) -> Result<Self, HttpBindError> {
         let settings = HttpSettings {
             listen,
             anonymous: Anonymous::Write,
@@ -51,7 +46,6 @@ impl HttpAddress {
         let settings = listener.settings().clone();
         Ok(HttpAddress {
             settings,
-            has_former_names,
             nodes: OnceLock::new(),
             state: Mutex::new(EndpointState::Bound(Box::new(listener))),
         })
@@ -94,11 +88,7 @@ impl HttpAddress {
         let listener = listener
             .with_data_dir(data_dir)
             .with_lite(self.nodes.get().cloned(), is_demo);
-        *state = EndpointState::Serving(
-            listener
-                .with_former_names(self.has_former_names)
-                .serve(handle, web_hooks),
-        );
+        *state = EndpointState::Serving(listener.serve(handle, web_hooks));
         Ok(())
     }
 

@@ -72,11 +72,7 @@ impl Cluster {
             .flat_map(DnsServer::addresses)
             .map(SocketAddr::port)
             .collect();
-        let http_address = HttpAddress::bind(
-            options.http,
-            dns_ports,
-            hivemind_storage::legacy::is_converted(data_folder.path()),
-        )?;
+        let http_address = HttpAddress::bind(options.http, dns_ports)?;
         let (certificate_authority, is_new) = load_or_create_ca(&data_folder)?;
         let unused_voters = data_folder.unused_voters(options.voters)?;
         if !unused_voters.is_empty() {

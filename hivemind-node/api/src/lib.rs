@@ -4,7 +4,6 @@
 mod anonymous;
 mod consul_switch;
 pub mod key_escape;
-pub mod legacy;
 mod lock_name;
 mod lock_turn;
 pub mod model;

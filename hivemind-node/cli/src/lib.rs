@@ -13,8 +13,6 @@ mod ensure;
 mod error;
 mod help;
 mod import;
-mod legacy;
-mod legacy_names;
 mod man_pages;
 mod recovery;
 mod remote_exec;
@@ -67,7 +65,7 @@ const INTERRUPTED: u8 = 130;
 
 /// The main function of `hivemind`.
 pub fn main() -> ExitCode {
-    let cli = match legacy::parse_command_line() {
+    let cli = match parse_command_line() {
         Ok(cli) => cli,
         Err(status) => return ExitCode::from(status),
     };
@@ -107,11 +105,16 @@ pub fn main() -> ExitCode {
     }
 }
 
+/// After a help or a mistake, this returns the exit status.
+fn parse_command_line() -> Result<Cli, u8> {
+    let arguments = Vec::from_iter(std::env::args_os());
+    let matches = help::with_short_help().try_get_matches_from(&arguments);
+    let cli = matches.and_then(|matches| clap::FromArgMatches::from_arg_matches(&matches));
+    cli.map_err(|error| help::report(error, &arguments))
+}
+
 async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
     stop_signals::handle_as_first_process()?;
-    if let Some(result) = legacy::run(&cli.server, printer).await {
-        return result;
-    }
     let client = || ApiClient::new(&cli.server, printer);
     match &cli.subcommand {
         CliSubcommand::Init(args) => init::init(&cli.server, args, printer).await,

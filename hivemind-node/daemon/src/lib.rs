@@ -11,7 +11,6 @@ mod error;
 #[doc(hidden)]
 pub mod internal;
 pub mod joining;
-mod legacy;
 mod log;
 mod machine_shutdown;
 mod mistaken_files;
@@ -49,7 +48,6 @@ pub use sd_notify::ServiceNotifier;
 use signals::{SignalRequest, Signals, StopSignal};
 pub use site_notices::UnknownSite;
 
-use crate::legacy::serves_former_names;
 use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
 use crate::settings_reload::RunningSettings;
 use hivemind_runtime::enroll::has_certificate;
@@ -195,7 +193,7 @@ async fn run_node(
     let metrics = [log.metrics(), syslog.metrics()];
     let metrics =
         MetricsReader::new(move || metrics.iter().flat_map(MetricsReader::read).collect());
-    let listener = match bind_http(config, &prepared, node.handle(), metrics) {
+    let listener = match bind_http(&prepared, node.handle(), metrics) {
         Ok(listener) => listener,
         Err(error) => {
             node.stop().await;
@@ -343,7 +341,6 @@ async fn wait_for_stop(signals: &mut Signals, notifier: &ServiceNotifier) {
 }
 
 fn bind_http(
-    config: &Path,
     prepared: &EffectiveSettings,
     handle: &NodeHandle,
     metrics: MetricsReader,
@@ -412,7 +409,7 @@ fn bind_http(
         .iter()
         .cloned()
         .fold(listener, HttpListener::with_metrics_at);
-    Ok(listener.with_former_names(serves_former_names(config, &settings.data_dir)))
+    Ok(listener)
 }
 
 /// Handles signals and the service manager while the node runs.

@@ -19,7 +19,6 @@ mod auth;
 mod client_addr;
 mod conversions;
 mod expiry;
-pub mod legacy;
 mod limits;
 mod listener;
 mod operation;

@@ -74,7 +74,6 @@ pub struct HttpListener {
     metrics_addresses: Vec<Box<dyn LateAddress>>,
     last_backup: Arc<LastBackup>,
     settings: HttpSettings,
-    has_former_names: bool,
     daemon: Option<mpsc::Sender<SettingsRequest>>,
     lite: Option<Weak<dyn LiteNodes>>,
     is_demo: bool,
@@ -132,7 +131,6 @@ impl HttpListener {
             metrics_addresses: Vec::new(),
             last_backup: Arc::default(),
             settings,
-            has_former_names: false,
             daemon: None,
             lite: None,
             is_demo: false,
@@ -182,16 +180,6 @@ impl HttpListener {
     pub fn with_metrics_at(mut self, address: impl LateAddress + 'static) -> Self {
         self.metrics_addresses.push(Box::new(address));
         self
-    }
-
-    /// Whether responses also have the names of JSON fields and metrics that version 96024b3 had.
-    /// Default: no.
-    #[must_use]
-    pub fn with_former_names(self, has_former_names: bool) -> Self {
-        HttpListener {
-            has_former_names,
-            ..self
-        }
     }
 
     /// Passes the requests about settings files to a daemon. Otherwise, they are refused.
@@ -255,7 +243,6 @@ impl HttpListener {
             tasks.clone(),
             ShutdownSignal(shutdown),
         );
-        app.has_former_names = self.has_former_names;
         app.has_plain_loopback = self.has_plain_loopback;
         app.last_backup = self.last_backup;
         app.daemon = self.daemon;

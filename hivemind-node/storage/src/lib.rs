@@ -25,7 +25,7 @@ mod tests;
 
 use std::fmt;
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use hivemind_core::ids::{ClusterId, GroupId};
@@ -175,16 +175,6 @@ impl Storage {
         }
     }
 
-    /// Set this when the node knows that a feature is enabled. The directory then gets the newest
-    /// format number before the next write.
-    #[deprecated(since = "0.1.2", note = "use `needed_format`")]
-    pub fn has_enabled_feature(&self) -> Arc<AtomicBool> {
-        match &self.backend {
-            Backend::Disk(disk) => disk.has_enabled_feature.clone(),
-            Backend::Memory { .. } => Arc::default(),
-        }
-    }
-
     /// Keep this at [`Machine::stored_format`](hivemind_core::machine::Machine::stored_format). The
     /// directory gets that number before the next write.
     pub fn needed_format(&self) -> Arc<AtomicU32> {
@@ -269,8 +259,6 @@ struct Disk {
     groups_error: Option<String>,
     records: RecordFiles,
     failed: bool,
-    /// See [`Storage::has_enabled_feature`].
-    has_enabled_feature: Arc<AtomicBool>,
     /// See [`Storage::needed_format`].
     needed_format: Arc<AtomicU32>,
     /// The directory has at least this format.
@@ -364,7 +352,6 @@ impl Disk {
                 groups_error,
                 records,
                 failed: false,
-                has_enabled_feature: Arc::default(),
                 needed_format: Arc::default(),
                 format: data_folder::FIRST_FORMAT,
             },
@@ -379,11 +366,7 @@ impl Disk {
         // Reset on success. After an error or a panic, the state on disk is unknown, so all later
         // calls must fail.
         self.failed = true;
-        let needed = if self.has_enabled_feature.load(Ordering::Acquire) {
-            data_folder::FORMAT
-        } else {
-            self.needed_format.load(Ordering::Acquire)
-        };
+        let needed = self.needed_format.load(Ordering::Acquire);
         if needed > self.format {
             self.folder.raise_format(needed)?;
             self.format = needed;

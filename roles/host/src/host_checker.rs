@@ -5,7 +5,7 @@ use hivemind_supervisor::ProblemSources;
 use hivemind_types::role::ProblemReporter;
 use hivemind_types::wire::host_config::Section;
 
-use crate::file::{HostDefinition, HostFile};
+use crate::file::HostDefinition;
 use crate::health_checks::{HealthChecks, Reports};
 
 /// The running health checks of one host. Services that would report their own health count as
@@ -77,34 +77,6 @@ impl HostChecker {
                 return self.returned.insert(services).clone();
             }
             self.checks.changed().await;
-        }
-    }
-
-    /// Like [`new`](Self::new), for the released shape of a host.
-    #[deprecated(since = "0.1.2", note = "use `new`, which has all options of services")]
-    pub fn start(host: HostFile, problems: ProblemReporter) -> Self {
-        HostChecker::new(host.into(), problems)
-    }
-
-    /// Like [`update`](Self::update), for the released shape of a host.
-    #[deprecated(
-        since = "0.1.2",
-        note = "use `update`, which has all options of services"
-    )]
-    pub fn set(&mut self, host: HostFile) {
-        self.update(host.into());
-    }
-
-    /// Like [`next_sections`](Self::next_sections), but returns the released shape of the host.
-    #[deprecated(
-        since = "0.1.2",
-        note = "use `next_sections`, which has all options of services"
-    )]
-    pub async fn next(&mut self) -> HostFile {
-        let services = self.next_services().await;
-        HostFile {
-            service: (&services).into(),
-            ..self.host.file.clone()
         }
     }
 }

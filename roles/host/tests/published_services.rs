@@ -5,10 +5,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use hivemind_host::ROLE;
-use hivemind_sections::catalog::HostServices;
+use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, Target};
 use hivemind_sections::{
-    Health, HealthStatus, Section as _, Service, ServiceChange, ServiceRegistry, ServiceRequest,
-    ServiceRequestError, ServiceSection,
+    Health, HealthStatus, Section as _, Service, ServiceRegistry, ServiceRequestError,
+    ServiceSection,
 };
 use hivemind_types::ids::{NodeName, Seq};
 use hivemind_types::role::{
@@ -27,6 +27,10 @@ pub(crate) struct Host {
     pub(crate) role: Box<dyn AnyApply>,
     pub(crate) registry: ServiceRegistry,
     published: mpsc::Receiver<HostServices>,
+}
+
+fn named(name: &str) -> Target {
+    Target::Named(name.parse().expect("a name"))
 }
 
 impl Host {
@@ -74,23 +78,16 @@ impl Host {
     }
 
     /// Sends a request of a user who may not run programs.
-    async fn request(&self, change: ServiceChange) -> Result<Vec<String>, ServiceRequestError> {
-        let services = self
-            .registry
-            .request(ServiceRequest {
-                change,
-                user: Some(12345),
-                dry_run: false,
-            })
-            .await?;
-        Ok(services.iter().map(ToString::to_string).collect())
+    async fn request(&self, change: Change) -> Result<Vec<String>, ServiceRequestError> {
+        let mut request = ChangeRequest::new(vec![change]);
+        request.requester.user = Some(12345);
+        let response = self.registry.change(request).await?;
+        Ok(response.concerned.iter().map(ToString::to_string).collect())
     }
 
     async fn add(&self, keys: Value) -> Result<Vec<String>, ServiceRequestError> {
-        self.request(ServiceChange::Add(
-            keys.as_object().expect("an object").clone(),
-        ))
-        .await
+        self.request(Change::Define(keys.as_object().expect("an object").clone()))
+            .await
     }
 
     pub(crate) async fn report(&self, status: HealthStatus) {
@@ -98,12 +95,9 @@ impl Host {
             status,
             output: String::new(),
         };
-        self.request(ServiceChange::Report(
-            "web".parse().expect("a name"),
-            health,
-        ))
-        .await
-        .expect("the service reports itself");
+        self.request(Change::Report(named("web"), health))
+            .await
+            .expect("the service reports itself");
     }
 
     /// The services that are published next.
@@ -155,7 +149,7 @@ async fn registered_and_drained_services_survive_a_restart() {
     let web = Service::new("web", 80).tag("v2");
     assert_eq!(host.next().await, [Service::new("db", 5432), web.clone()]);
     assert_eq!(
-        host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+        host.request(Change::Drain(named("db"), Some(String::new())))
             .await,
         Ok(vec!["db:5432".to_owned()])
     );
@@ -171,11 +165,11 @@ async fn registered_and_drained_services_survive_a_restart() {
 
     let mut host = Host::start(root.path()).await;
     assert_eq!(host.next().await, expected);
-    host.request(ServiceChange::Resume("db:5432".parse().expect("a name")))
+    host.request(Change::Drain(named("db:5432"), None))
         .await
         .expect("the service exists");
     assert!(!host.next().await[0].drained);
-    host.request(ServiceChange::Remove("web".parse().expect("a name")))
+    host.request(Change::Remove(named("web")))
         .await
         .expect("the service is registered");
     assert_eq!(host.next().await, [Service::new("db", 5432)]);
@@ -189,7 +183,7 @@ async fn a_drained_service_that_was_removed_returns_undrained() {
     let state = root.path().join("var/host-state.toml");
     let mut host = Host::start(root.path()).await;
     host.next().await;
-    host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+    host.request(Change::Drain(named("db"), Some(String::new())))
         .await
         .expect("the service exists");
     assert!(host.next().await[0].drained);
@@ -220,14 +214,14 @@ async fn a_service_is_not_removed_while_an_error_in_a_host_file_keeps_it_publish
         .expect("a valid service");
     while host.next().await.len() < 2 {}
     fs::write(root.path().join("hosts.d/bad.toml"), "addresses = 1").expect("write a file");
-    let remove = |dry_run| ServiceRequest {
-        change: ServiceChange::Remove("web".parse().expect("a name")),
-        user: None,
-        dry_run,
+    let remove = |dry_run| {
+        let mut request = ChangeRequest::new(vec![Change::Remove(named("web"))]);
+        request.dry_run = dry_run;
+        request
     };
     let refused = async {
         loop {
-            match host.registry.request(remove(true)).await {
+            match host.registry.change(remove(true)).await {
                 Ok(_) => sleep(Duration::from_millis(5)).await,
                 Err(error) => break error,
             }
@@ -240,7 +234,7 @@ async fn a_service_is_not_removed_while_an_error_in_a_host_file_keeps_it_publish
         matches!(&error, ServiceRequestError::Conflict(text) if text.contains("bad.toml:1")),
         "{error}"
     );
-    assert_eq!(host.registry.request(remove(false)).await, Err(error));
+    assert_eq!(host.registry.change(remove(false)).await.err(), Some(error));
     host.stop().await;
 }
 
@@ -260,9 +254,7 @@ async fn a_request_that_does_not_fit_the_host_files_changes_nothing() {
             && text.contains("db.toml:1"),
         "{text}"
     );
-    let remove = host
-        .request(ServiceChange::Remove("db".parse().expect("a name")))
-        .await;
+    let remove = host.request(Change::Remove(named("db"))).await;
     assert!(
         remove
             .as_ref()
@@ -283,17 +275,17 @@ async fn a_request_that_does_not_fit_the_host_files_changes_nothing() {
         Err(ServiceRequestError::Forbidden(_))
     ));
     for change in [
-        |selector| ServiceChange::Drain(selector, None),
-        ServiceChange::Resume,
-        ServiceChange::Remove,
+        |target| Change::Drain(target, Some(String::new())),
+        |target| Change::Drain(target, None),
+        Change::Remove,
     ] {
         assert!(matches!(
-            host.request(change("mail".parse().expect("a name"))).await,
+            host.request(change(named("mail"))).await,
             Err(ServiceRequestError::NotFound(_))
         ));
     }
-    let report = ServiceChange::Report(
-        "db".parse().expect("a name"),
+    let report = Change::Report(
+        named("db"),
         Health {
             status: HealthStatus::Passing,
             output: String::new(),
@@ -303,7 +295,7 @@ async fn a_request_that_does_not_fit_the_host_files_changes_nothing() {
         host.request(report).await,
         Err(ServiceRequestError::Conflict(_))
     ));
-    host.request(ServiceChange::Drain("db".parse().expect("a name"), None))
+    host.request(Change::Drain(named("db"), Some(String::new())))
         .await
         .expect("the service exists");
     assert_eq!(
@@ -395,11 +387,11 @@ async fn health_checks_and_drain_work_after_a_restart_with_an_invalid_or_missing
                 .map(|health| health.status),
             Some(HealthStatus::Failing)
         );
-        host.request(ServiceChange::Drain("web".parse().expect("a name"), None))
+        host.request(Change::Drain(named("web"), Some(String::new())))
             .await
             .expect("the service exists");
         assert!(host.next().await[0].drained);
-        host.request(ServiceChange::Resume("web".parse().expect("a name")))
+        host.request(Change::Drain(named("web"), None))
             .await
             .expect("the service exists");
         host.stop().await;
@@ -449,9 +441,7 @@ async fn registered_services_that_a_host_file_repeats_can_be_removed_one_by_one(
     fs::write(root.path().join("hosts.d/both.toml"), file).expect("write a file");
     let is_noticed = async {
         while host.add(json!({ "name": "c", "port": 1003 })).await.is_ok() {
-            host.request(ServiceChange::Remove("c".parse().expect("a name")))
-                .await
-                .ok();
+            host.request(Change::Remove(named("c"))).await.ok();
             sleep(Duration::from_millis(5)).await;
         }
     };
@@ -459,7 +449,7 @@ async fn registered_services_that_a_host_file_repeats_can_be_removed_one_by_one(
         .await
         .expect("the clash is noticed");
     for name in ["a:1001", "b"] {
-        host.request(ServiceChange::Remove(name.parse().expect("a name")))
+        host.request(Change::Remove(named(name)))
             .await
             .expect("this corrects an error");
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_node::Node;
-use hivemind_node::certificates::{CERTIFICATE_LIFETIME, CertificateAuthority};
 use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpListener, HttpServer, HttpSettings};
+use hivemind_pki::{CERTIFICATE_LIFETIME, CertificateAuthority};
 use hivemind_test_support::cluster::{
     authority, builder, limits, wait_for_leader, wait_until_member, with_credentials,
 };

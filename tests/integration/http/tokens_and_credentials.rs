@@ -1,12 +1,12 @@
 //! Tests of join tokens, credentials and the Unix socket.
 
 use hivemind_core::view::View;
-use hivemind_node::enroll::JoinToken;
 use hivemind_node::http::HttpListener;
 use hivemind_node::http::model::{
     ActionOutcome, ApiErrorKind, Credentials, DryRunResult, NewCredential, NewToken, RevokeResult,
     Right, Status, Tokens,
 };
+use hivemind_runtime::enroll::JoinToken;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, request_text, send_request};
 use hivemind_test_support::wait::within;

@@ -13,12 +13,12 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_core::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_core::wire::host_config::Section;
-use hivemind_node::certificates::{CertificateAuthority, NodeIdentity};
-use hivemind_node::node_keys::Ed25519Keys;
-use hivemind_node::transport::BindError;
 use hivemind_node::{FeedItem, Node, NodeBuilder, NodePublishError, NodeStartError, StopReason};
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_test_support::cluster::{authority, name, wait_until_member};
 use hivemind_test_support::wait::within;
+use hivemind_transport::BindError;
 use tokio::sync::watch;
 
 fn kind() -> SectionKind {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, SectionKind};
 use hivemind_core::wire::access::{Label, NodePermissions, RolePermissions};
-use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::client::{HttpClient, HttpSettings};
 use hivemind_node::http::HttpListener;
 use hivemind_node::{
@@ -13,6 +12,7 @@ use hivemind_node::{
     NodeStartError, Section, Seed, Service, ServiceInstance, ServiceSection, Services, SiteName,
     View,
 };
+use hivemind_pki::CertificateAuthority;
 use hivemind_test_support::cluster::{Cluster, in_folder};
 use hivemind_test_support::wait::within;
 use tokio::sync::watch;
@@ -81,7 +81,7 @@ async fn a_node_is_in_the_site_that_its_token_fixes() {
         web1.stop().await;
     }
     // The settings change between the enrollment and the join.
-    hivemind_node::enroll::enroll(
+    hivemind_runtime::enroll::enroll(
         &folder.path().join("web2"),
         &token,
         &NodeName::new("web2").unwrap(),

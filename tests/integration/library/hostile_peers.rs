@@ -14,9 +14,9 @@ use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::machine::Destination;
 use hivemind_core::rng::Rng;
 use hivemind_node::Node;
-use hivemind_node::certificates::{CertificateAuthority, NodeIdentity};
-use hivemind_node::node_keys::Ed25519Keys;
-use hivemind_node::transport::{
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use hivemind_transport::{
     ConnectionRefusal, Inbox, Transport, TransportEvent, TransportSettings, WireVersions,
 };
 use quinn::crypto::rustls::QuicClientConfig;

@@ -10,9 +10,9 @@ use bytes::Bytes;
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::{ClusterId, NodeName, PublicKey};
 use hivemind_core::machine::Destination;
-use hivemind_node::certificates::{CertificateAuthority, NodeIdentity};
-use hivemind_node::node_keys::Ed25519Keys;
-use hivemind_node::transport::{
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::{CertificateAuthority, NodeIdentity};
+use hivemind_transport::{
     BindError, ConnectionRefusal, DiscardReason, HandshakeLimit, Inbox, PeerPriority, SendOutcome,
     Transport, TransportEvent, TransportSettings, TransportStats,
 };

@@ -352,12 +352,11 @@ fn the_released_folder_of_96024b3_is_converted_and_continues_with_its_members() 
         ]
         .concat(),
     );
-    // `key` is a former name.
     let line = |member: &Value| {
         format!(
             "{} {}",
             member["name"].as_str().unwrap(),
-            member["key"].as_str().unwrap()
+            member["public_key"].as_str().unwrap()
         )
     };
     let keys: BTreeSet<String> = fs::read_to_string(path("keys.txt"))

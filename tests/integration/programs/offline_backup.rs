@@ -7,7 +7,7 @@ use std::time::SystemTime;
 
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::{RaftWrite, Write};
-use hivemind_node::storage::Storage;
+use hivemind_storage::Storage;
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;

@@ -14,7 +14,7 @@ use hivemind_core::time::Time;
 use crate::network::Slot;
 
 /// The limits of a node's transport. The defaults equal those of
-/// `hivemind_node::transport::TransportSettings`;
+/// `hivemind_transport::TransportSettings`;
 /// `tests/integration/scenarios/tests/simulated_cluster.rs` compares them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TransportLimits {

@@ -19,10 +19,10 @@ use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::host_config::Section;
-use hivemind_node::certificates::CertificateAuthority;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpListener, HttpServer, HttpSettings};
 use hivemind_node::{CredentialSecret, JoinToken, JoinTokenRequest, Node, NodeBuilder};
 use hivemind_observer::Observer;
+use hivemind_pki::CertificateAuthority;
 use hivemind_sections::{DnsSection, HostSection, Section as _, Service, ServiceSection};
 use tempfile::TempDir;
 

@@ -34,7 +34,7 @@ pub enum Action {
 #[serde(deny_unknown_fields)]
 pub struct ActionBody {
     /// The id that the member must have. If the name belongs to another member now, nothing is done.
-    #[serde(default, alias = "node", skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Only for evictions: whether the join token that admitted the host stays valid. By default, it is revoked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -131,7 +131,7 @@ pub struct EvictedToken {
 #[serde(deny_unknown_fields)]
 pub struct TransferBody {
     /// The name of the new leader. Default: the voter whose log is most up to date.
-    #[serde(default, alias = "to", skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
 }
 

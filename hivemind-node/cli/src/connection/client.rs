@@ -28,7 +28,6 @@ use super::failure::describe;
 use super::json::parse;
 use super::server_address::{ServerArgs, explain, find_address};
 use crate::error::CliError;
-use crate::legacy_names::{decline_former_names, note_former_names};
 use crate::terminal::printer::{Printer, write_stderr};
 use crate::terminal::progress::ProgressLine;
 
@@ -599,12 +598,9 @@ impl ApiClient {
         let request = self
             .complete(request)
             .header(header::ACCEPT, HeaderValue::from_static(JSON));
-        let response = self
-            .node
+        self.node
             .send(&request, self.secret().as_deref(), LIMITS, policy)
-            .await?;
-        note_former_names(&response.headers);
-        Ok(response)
+            .await
     }
 
     /// Sends a request that changes nothing. Returns a response with any status.
@@ -613,9 +609,7 @@ impl ApiClient {
             .node
             .open(&self.complete(request), self.secret().as_deref(), limits)
             .await;
-        response
-            .inspect(|response| note_former_names(&response.headers))
-            .map_err(|error| self.read_error(error))
+        response.map_err(|error| self.read_error(error))
     }
 
     /// Like [`open`](Self::open). `None` if the node says that the path has nothing. The status 404
@@ -641,7 +635,6 @@ impl ApiClient {
         if self.reads_locally {
             request.path = with_parameter(&request.path, "consistency=local");
         }
-        decline_former_names(&mut request.headers);
         request
     }
 

@@ -14,7 +14,6 @@ use tokio::net::unix::pipe::Sender;
 use super::pipe;
 use super::progress::{ProgressLine, erase_progress_line};
 use crate::error::CliError;
-use crate::legacy_names::add_former_names;
 
 /// Prints results in the format that the user chose.
 pub(crate) struct Printer {
@@ -275,7 +274,7 @@ pub(crate) fn shortened(text: &str) -> String {
 
 /// The output of `--json` for encoded data.
 fn json_line(json: serde_json::Result<String>) -> Result<String, CliError> {
-    let json = json.and_then(add_former_names).map_err(CliError::refused)?;
+    let json = json.map_err(CliError::refused)?;
     Ok(escape_controls(json) + "\n")
 }
 

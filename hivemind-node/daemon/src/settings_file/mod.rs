@@ -10,6 +10,7 @@ mod assignment;
 mod commands;
 mod effective;
 mod error;
+mod former_keys;
 mod found;
 pub(crate) mod interfaces;
 mod metrics_address;

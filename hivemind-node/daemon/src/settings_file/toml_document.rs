@@ -89,7 +89,7 @@ impl SettingsDocument {
                 self.syntax_error.get_or_insert((path.to_owned(), invalid));
             }
             let mut content = content.into_inner();
-            for (offset, key, problem) in crate::legacy::translate(&mut content) {
+            for (offset, key, problem) in super::former_keys::translate(&mut content) {
                 self.add_problem(origin_of(offset), key.to_owned(), problem.to_owned());
             }
             self.add_table("", &content, &origin_of);

@@ -20,7 +20,6 @@ use std::sync::Arc;
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::region_of_fixed_group;
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
-use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage;
 use hivemind_core::view::View;
 use hivemind_pki::node_keys::KeyError;
@@ -168,25 +167,6 @@ impl NodeHandle {
         tokio::task::spawn_blocking(encode)
             .await
             .expect("encoding neither panics nor is aborted")
-    }
-
-    /// Like [`NodeHandle::start_backup`].
-    #[deprecated(
-        since = "0.1.2",
-        note = "it reports any damage as an unavailable region `global`; use `start_backup`"
-    )]
-    pub async fn create_backup(
-        &self,
-        passphrase: Option<String>,
-        copy: Option<String>,
-        saved: BTreeSet<String>,
-    ) -> Result<BackupStream, NodeBackupError> {
-        self.start_backup(passphrase, copy, saved)
-            .await
-            .map_err(|error| match error {
-                StartBackupError::Node(error) => error,
-                StartBackupError::Damaged(_) => BackupError::GroupUnavailable(GLOBAL).into(),
-            })
     }
 
     async fn current_backup(&self) -> Result<BackupSource, NodeBackupError> {

@@ -27,7 +27,7 @@ use rustls::pki_types::CertificateDer;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-pub use restored_voter::{NewVoter, RestoredVoter};
+pub use restored_voter::RestoredVoter;
 pub use scanner::BackupScanner;
 pub use sealed_text::SealedText;
 pub use stream::BackupStream;

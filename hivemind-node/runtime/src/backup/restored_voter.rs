@@ -2,7 +2,6 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -47,21 +46,6 @@ pub struct RestoredVoter<R> {
     pub read_at: R,
 }
 
-/// A [`RestoredVoter`] whose backup is a file without encryption.
-pub struct NewVoter {
-    /// The name of the new voter.
-    pub name: NodeName,
-    /// The addresses at which other nodes reach it.
-    pub addresses: Vec<SocketAddr>,
-    /// The roles that it performs.
-    pub roles: Vec<RoleSpec>,
-    /// The CA of the backup. `None`: a new one. If there is a recovery key, it vouches for the new
-    /// one.
-    pub ca: Option<CertificateAuthority>,
-    /// The backup file, and where the files of records that it needs are in it.
-    pub records: (std::fs::File, Vec<(FileId, u64)>),
-}
-
 /// Why the data directory was not created. It may contain some files.
 #[derive(Debug, Error)]
 pub enum RestoredVoterError {
@@ -83,46 +67,6 @@ pub enum RestoredVoterError {
     Write(#[from] WriteError),
     #[error(transparent)]
     Records(#[from] FileError),
-}
-
-impl NewVoter {
-    /// See [`RestoredVoter::create_data_folder`].
-    #[deprecated(
-        since = "0.1.2",
-        note = "it cannot read an encrypted backup; use `RestoredVoter`"
-    )]
-    pub fn create_data_folder(
-        self,
-        folder: &Path,
-        backup: DecodedBackup,
-        trusted_cas: &[CertificateDer<'static>],
-        generation_and_time: (u16, Timestamp),
-        recovery_key: Option<&RecoveryKey>,
-    ) -> Result<RecoveryStatement, RestoredVoterError> {
-        let NewVoter {
-            name,
-            addresses,
-            roles,
-            ca,
-            records: (file, files),
-        } = self;
-        let read_at = |buffer: &mut [u8], offset| file.read_exact_at(buffer, offset);
-        let voter = RestoredVoter {
-            name,
-            addresses,
-            roles,
-            ca,
-            files,
-            read_at,
-        };
-        voter.create_data_folder(
-            folder,
-            backup,
-            trusted_cas,
-            generation_and_time,
-            recovery_key,
-        )
-    }
 }
 
 impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {

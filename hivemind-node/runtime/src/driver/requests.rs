@@ -124,8 +124,6 @@ pub(crate) enum MachineQuery {
     },
     /// Any other request.
     Call(Box<dyn FnOnce(&Machine) + Send>),
-    /// The one exception, for released applications that call `NodeHandle::change`.
-    ReleasedChange(Box<dyn FnOnce(&mut Machine) + Send>),
 }
 
 impl fmt::Debug for MachineQuery {
@@ -135,7 +133,7 @@ impl fmt::Debug for MachineQuery {
 }
 
 impl MachineQuery {
-    pub(super) fn answer(self, machine: &mut Machine) {
+    pub(super) fn answer(self, machine: &Machine) {
         match self {
             MachineQuery::Tokens { response } => drop(response.send(machine.queries().tokens())),
             MachineQuery::Admitted { response } => {
@@ -149,7 +147,6 @@ impl MachineQuery {
                 let _ = response.send(machine.queries().admitted_name(&key));
             }
             MachineQuery::Call(call) => call(machine),
-            MachineQuery::ReleasedChange(change) => change(machine),
         }
     }
 }

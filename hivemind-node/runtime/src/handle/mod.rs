@@ -522,28 +522,6 @@ impl NodeHandle {
         received.await.map_err(|_| ReadError::Stopped)
     }
 
-    /// Like [`NodeHandle::query`], but the function may change the machine. The driver carries out
-    /// the effects.
-    #[deprecated(
-        since = "0.1.2",
-        note = "use the method of the handle for that change, such as `delete_region_copy`"
-    )]
-    pub async fn change<T: Send + 'static>(
-        &self,
-        call: impl FnOnce(&mut Machine) -> T + Send + 'static,
-    ) -> Result<T, ReadError> {
-        let (response, received) = oneshot::channel();
-        let query = move |machine: &mut Machine| drop(response.send(call(machine)));
-        let sent = self
-            .requests
-            .send(Request::Query(MachineQuery::ReleasedChange(Box::new(
-                query,
-            ))))
-            .await;
-        sent.map_err(|_| ReadError::Stopped)?;
-        received.await.map_err(|_| ReadError::Stopped)
-    }
-
     /// How long a host may be silent before each consequence.
     ///
     /// # Errors

@@ -19,7 +19,6 @@ use super::{Exchange, stray_body};
 use crate::api_error::ApiError;
 use crate::auth::authorization::{self, AuthorizedCredential, NeededRight, PresentedCredential};
 use crate::client_addr::ClientAddr;
-use crate::legacy::Translation;
 use crate::limits::response_budget::Reservation;
 use crate::operation::{BoundRoute, Method, Operation, RequestBody, Responder, Route};
 use crate::peers::forwarding::Forwardable;
@@ -74,14 +73,11 @@ impl Router {
         head: &mut Parts,
         body: Incoming,
     ) -> Response {
-        let translation = Translation::of_request(head, exchange.app.has_former_names);
         let is_head = head.method == http::Method::HEAD;
         let mut response = match self.routes.find(&head.method, head.uri.path()) {
-            Found::Route(route, parameters) => {
-                handle(route, parameters, translation, exchange, head, body)
-                    .await
-                    .into_response()
-            }
+            Found::Route(route, parameters) => handle(route, parameters, exchange, head, body)
+                .await
+                .into_response(),
             Found::OtherMethods(allowed) => {
                 let error = ApiError::new(
                     ApiErrorKind::Method,
@@ -110,7 +106,6 @@ impl Router {
 async fn handle(
     route: &'static Route,
     path_parameters: Option<Vec<String>>,
-    translation: Translation,
     exchange: &Exchange<'_>,
     parts: &mut Parts,
     body: Incoming,
@@ -173,7 +168,6 @@ async fn handle(
         stale_since: OnceLock::new(),
         reservation,
         needed_bytes: OnceLock::new(),
-        translation,
     };
     // The rare steps are boxed, because their state would make every request larger.
     if request.options.linearizable {
@@ -276,15 +270,12 @@ async fn call_within_budget(
         } else {
             retries::call(route, request).await
         };
-        let mut response = answer.unwrap_or_else(ApiError::into_response);
+        let response = answer.unwrap_or_else(ApiError::into_response);
         let is_change = route.operation.method != Method::Get
             && route.operation.right == Some(Right::Admin)
             && !request.options.dry_run;
         if is_change && response.status().is_success() {
             routes::record_request(request, route.operation);
-        }
-        if !matches!(request.translation, Translation::None) {
-            response = Box::pin(request.translation.apply(response)).await;
         }
         let size = body::size(&response).unwrap_or_default();
         let needed = match request.needed_bytes.take() {

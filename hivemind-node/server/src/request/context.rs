@@ -61,7 +61,6 @@ pub(crate) struct RequestContext {
     pub(crate) reservation: Arc<Reservation>,
     /// Set if the handler has ended because the budget had no capacity: the bytes that it needs.
     pub(crate) needed_bytes: OnceLock<usize>,
-    pub(crate) translation: crate::legacy::Translation,
 }
 
 /// The weight that the header `Accept` gives to exactly this media range (RFC 9110, section

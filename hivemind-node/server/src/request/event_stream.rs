@@ -41,7 +41,6 @@ pub(crate) struct EventStreamWriter {
     /// The memory of the events that are not sent yet.
     reservation: Arc<Reservation>,
     has_read: bool,
-    translation: crate::legacy::Translation,
 }
 
 impl EventStreamWriter {
@@ -57,7 +56,6 @@ impl EventStreamWriter {
             app: Arc::clone(app),
             reservation: Arc::clone(&request.reservation),
             has_read: false,
-            translation: request.translation,
         }
     }
 
@@ -76,7 +74,6 @@ impl EventStreamWriter {
 
     async fn send_encoded(&self, mut event: Vec<u8>) -> Result<(), Closed> {
         event.extend_from_slice(b"\n\n");
-        let event = self.translation.apply_to_event(event);
         self.reservation.grow(event.len());
         for chunk in event.chunks(CHUNK_BYTES) {
             self.send_chunk(Bytes::copy_from_slice(chunk)).await?;

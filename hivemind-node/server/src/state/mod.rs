@@ -95,8 +95,6 @@ pub(crate) struct AppState {
     pub(crate) tasks: TaskTracker,
     pub(crate) web_hooks: WebHookDeliveries,
     pub(crate) shutdown: ShutdownSignal,
-    /// Whether responses also have the names of version 96024b3.
-    pub(crate) has_former_names: bool,
     /// Whether clients on loopback may use plain HTTP, although the main address has TLS.
     pub(crate) has_plain_loopback: bool,
     pub(crate) last_backup: Arc<LastBackup>,
@@ -171,7 +169,6 @@ impl AppState {
             tasks,
             web_hooks,
             shutdown,
-            has_former_names: false,
             has_plain_loopback: false,
             last_backup: Arc::default(),
             scrape_cache: ScrapeCache::default(),

@@ -127,34 +127,6 @@ pub(crate) fn read_identity(folder: &Path) -> Option<(Option<Identity>, NodeKey)
     }
 }
 
-/// Whether the cluster of this data directory, or of this directory of `hivemind-lite`, comes from
-/// the old version.
-pub fn is_converted(folder: &Path) -> bool {
-    folder.join(MARKER).exists()
-}
-
-/// Whether this node has joined a converted cluster later, which the name of its CA shows. The
-/// marker remembers that beyond a rotation.
-pub fn has_joined_converted_cluster(folder: &Path) -> bool {
-    use rustls::pki_types::CertificateDer;
-    use rustls::pki_types::pem::PemObject as _;
-    const OLD_CA_NAME: &[u8] = b"hivemind authority ";
-
-    let mut certificates = CertificateDer::pem_file_iter(folder.join("certificate.pem"))
-        .into_iter()
-        .flatten()
-        .flatten();
-    let has_old_ca = certificates.any(|certificate| {
-        certificate
-            .windows(OLD_CA_NAME.len())
-            .any(|text| text == OLD_CA_NAME)
-    });
-    if has_old_ca && let Err(error) = atomic_file::replace(&folder.join(MARKER), b"") {
-        tracing::warn!(folder = %folder.display(), %error, "cannot note that the cluster comes from an earlier version");
-    }
-    has_old_ca
-}
-
 /// Converts a locked data directory if it has the old format.
 ///
 /// # Errors

@@ -1,8 +1,6 @@
-//! What `hivemind-lite` had in version 96024b3: a directory of format 1, and the simulator as a
-//! subcommand.
+//! Converts the directory that `hivemind-lite` had in version 96024b3.
 
 use std::path::Path;
-use std::process::Command;
 use std::{fs, io};
 
 use hivemind_atomic_file as atomic_file;
@@ -46,32 +44,4 @@ pub fn convert_lite_folder(folder: &Path) -> io::Result<()> {
         fs::remove_dir_all(folder.join("authority"))?;
     }
     Ok(())
-}
-
-/// Scenarios of the simulator with their old and new names.
-const SCENARIOS: [(&str, &str); 4] = [
-    ("event", "membership"),
-    ("halve", "mass-crash"),
-    ("part", "partition"),
-    ("starve", "starvation"),
-];
-
-/// The command for `hivemind-lite sim ARGUMENTS`: the binary `hivemind-sim` beside this one, or
-/// else on the `PATH`.
-pub fn simulator_command(arguments: &[String]) -> Command {
-    let beside = std::env::current_exe()
-        .ok()
-        .map(|own| own.with_file_name("hivemind-sim"))
-        .filter(|path| path.exists());
-    let mut command = Command::new(beside.unwrap_or_else(|| "hivemind-sim".into()));
-    let mut follows_flag = false;
-    for argument in arguments {
-        let flag = if follows_flag { "" } else { "--scenario=" };
-        let renamed = SCENARIOS
-            .iter()
-            .find(|(old, _)| argument.strip_prefix(flag) == Some(old));
-        command.arg(renamed.map_or_else(|| argument.clone(), |(_, new)| format!("{flag}{new}")));
-        follows_flag = argument == "--scenario";
-    }
-    command
 }

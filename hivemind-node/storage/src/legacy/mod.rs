@@ -6,6 +6,6 @@ mod sections;
 #[cfg(test)]
 mod tests;
 
-pub use data_folder::{ORIGINAL, has_joined_converted_cluster, is_converted, remove_folder};
+pub use data_folder::{ORIGINAL, remove_folder};
 pub(crate) use data_folder::{convert_data_folder, read_identity};
-pub use lite::{convert_lite_folder, simulator_command};
+pub use lite::convert_lite_folder;

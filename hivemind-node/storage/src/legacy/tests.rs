@@ -17,8 +17,9 @@ use protobuf::Message as _;
 use raft::eraftpb::HardState;
 use tempfile::TempDir;
 
+use super::convert_lite_folder;
+use super::data_folder::MARKER;
 use super::data_folder::convert_in_steps;
-use super::{convert_lite_folder, is_converted, simulator_command};
 use crate::{NodeKey, OpenError, Storage};
 
 fn unpack(archive: &str, members: &[&str]) -> TempDir {
@@ -238,7 +239,7 @@ fn a_conversion_that_is_interrupted_at_any_step_continues_and_keeps_the_original
             "step {steps}"
         );
         assert!(
-            is_converted(&data)
+            data.join(MARKER).exists()
                 && data.join("ca/ca.key").exists()
                 && !data.join("authority").exists()
         );
@@ -272,7 +273,7 @@ fn a_new_folder_is_not_converted() {
     let keys = Ed25519Keys::generate().unwrap();
     drop(Storage::open(folder.path(), &|| keys.pkcs8().to_vec()).unwrap());
     open(folder.path());
-    assert!(!is_converted(folder.path()));
+    assert!(!folder.path().join(MARKER).exists());
 }
 
 #[test]
@@ -300,22 +301,5 @@ fn the_folder_of_lite_keeps_its_ca_and_addresses() {
         );
         assert!(!after.contains_key(Path::new(old)));
     }
-    assert!(is_converted(&data));
-}
-
-#[test]
-fn the_simulator_gets_the_new_names_of_scenarios() {
-    let command = simulator_command(
-        &["--scenario", "halve", "--scenario=part", "--trace", "event"].map(String::from),
-    );
-    assert_eq!(
-        command.get_args().collect::<Vec<_>>(),
-        [
-            "--scenario",
-            "mass-crash",
-            "--scenario=partition",
-            "--trace",
-            "event"
-        ]
-    );
+    assert!(data.join(MARKER).exists());
 }

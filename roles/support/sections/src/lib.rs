@@ -58,10 +58,7 @@ pub use http_routes::{HttpRoutes, RouteOptions};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
 pub use publishers::{PublisherRuleError, PublisherRules};
-pub use released::{
-    CheckDefinition, Instance, InstanceChange, InstanceList, InstanceRequest, InstanceResponse,
-    RegisteredHost, RegisteredService, ServiceChange, ServiceHost, ServiceRequest,
-};
+pub use released::{CheckDefinition, Instance, InstanceList, RegisteredHost, RegisteredService};
 pub use service_registry::{ResponseFuture, ServiceRegistry};
 pub use shown_url::ShownUrl;
 pub use url::Url;

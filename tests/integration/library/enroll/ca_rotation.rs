@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use hivemind_core::ids::Digest256;
 use hivemind_core::wire::command::CA_OVERLAP;
-use hivemind_node::CaRotationError;
+use hivemind_runtime::CaRotationError;
 
 use super::*;
 

@@ -17,12 +17,12 @@ use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions
 use hivemind_core::wire::command::{Command, Outcome, Refusal};
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::grants::Grants;
-use hivemind_node::certificates::{CertificateAuthority, Fingerprint};
-use hivemind_node::enroll::{EnrollError, JoinToken, enroll};
-use hivemind_node::transport::ConnectionRefusal;
 use hivemind_node::{Node, NodeStartError, StopReason};
+use hivemind_pki::{CertificateAuthority, Fingerprint};
+use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll};
 use hivemind_test_support::cluster::{CLUSTER, Cluster, in_folder, name, wait_until_member};
 use hivemind_test_support::wait::within;
+use hivemind_transport::ConnectionRefusal;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use tempfile::TempDir;

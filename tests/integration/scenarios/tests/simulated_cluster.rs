@@ -1,10 +1,10 @@
 //! Runs every scenario in virtual time with several seeds, with and without network faults.
 
-use hivemind_node::transport::TransportSettings;
 use hivemind_sim::dialer::TransportLimits;
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_tests::simulated_cluster::{SimulatedCluster, SimulatedClusterOptions};
 use hivemind_tests::{for_each_scenario, scenarios};
+use hivemind_transport::TransportSettings;
 
 /// Number of seeds per scenario and fault level. A failure prints its seed.
 /// `cargo run -p hivemind-tests --bin scenario -- NAME SEED FAULTS` repeats it.

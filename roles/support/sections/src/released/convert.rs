@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use hivemind_types::wire::access::Label;
 
-use super::instance_change::CheckDefinition;
+use super::check_definition::CheckDefinition;
 use super::instance_list::{CREDENTIAL, Instance, InstanceList};
-use super::service_host::RegisteredService;
+use super::registered_host::RegisteredService;
 use crate::catalog::{
     CheckKey, CheckSpec, CheckState, HostServices, Probe, ServiceEntry, UrlProbe,
 };

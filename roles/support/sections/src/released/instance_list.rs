@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::view::View;
+use hivemind_types::ids::NodeName;
 use hivemind_types::wire::access::CredentialId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::catalog::{CheckState, HostServices, ServiceEntry, names};
 use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, check_count};
-use crate::{Health, Section, SectionError, Service, ServiceSection};
+use crate::{Section, SectionError, ServiceSection};
 
 /// The maximum number of checks in an [`InstanceList`].
 const MAX_CHECKS: usize = 512;
@@ -80,51 +79,6 @@ impl Instance {
     /// name of another machine.
     pub fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
         ServiceEntry::from(self.clone()).addresses(host, of_host)
-    }
-}
-
-impl InstanceList {
-    /// The list of a host. Empty if it has none, or an invalid one.
-    #[deprecated(
-        since = "0.1.2",
-        note = "it has only the services with an id; use `catalog::CatalogHost::of`"
-    )]
-    pub fn on(view: &View, node: NodeId) -> Self {
-        view.configs
-            .get(&node)
-            .and_then(|signed| Self::of(&signed.config))
-            .unwrap_or_default()
-    }
-
-    /// The checks that count for an instance, with their ids.
-    pub fn checks_of(&self, id: &str) -> impl Iterator<Item = (&String, &CheckState)> {
-        self.checks
-            .iter()
-            .filter(move |(_, check)| check.instance.is_empty() || check.instance == id)
-    }
-
-    /// Each instance with its id, and as DNS and proxies see it. It has the health of its worst
-    /// check, and is never served if that fails.
-    pub fn services(&self) -> impl Iterator<Item = (&String, &Instance, Service)> {
-        self.instances.iter().map(|(id, instance)| {
-            let health = Health::worst(self.checks_of(id).map(|(_, check)| check));
-            (id, instance, instance.to_entry(id).to_service_with(health))
-        })
-    }
-
-    /// The section with this list and these services.
-    pub fn encode_with(&self, section: &ServiceSection) -> Vec<u8> {
-        #[derive(Serialize)]
-        struct Both<'a> {
-            services: &'a [Service],
-            #[serde(flatten)]
-            list: &'a InstanceList,
-        }
-        serde_json::to_vec(&Both {
-            services: &section.services,
-            list: self,
-        })
-        .expect("a section consists of strings, numbers and lists")
     }
 }
 

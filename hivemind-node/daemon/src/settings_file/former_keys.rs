@@ -1,9 +1,5 @@
-//! The settings of version 96024b3 that have another form today, and the setting
-//! `http.former_names`.
+//! Reads the keys of earlier versions in `node.toml`.
 
-use std::path::Path;
-
-use hivemind_storage::legacy::{has_joined_converted_cluster, is_converted};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
@@ -17,7 +13,7 @@ fn table<'a, 'i>(document: &'a mut DeTable<'i>, name: &str) -> Option<&'a mut De
     }
 }
 
-/// Replaces former settings with today's, and takes `http.former_names` out. The file itself is
+/// Replaces former settings with today's, and takes `http.former_names` out, which has no effect. The file itself is
 /// never changed: it may be read-only, or managed by another program.
 pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
     let mut invalid = Vec::new();
@@ -36,16 +32,7 @@ pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
                 ));
             }
         }
-        if let Some(value) = http
-            .remove("former_names")
-            .filter(|value| !matches!(value.get_ref(), DeValue::Boolean(_)))
-        {
-            invalid.push((
-                value.span().start,
-                "http.former_names",
-                "write true or false, without quotes",
-            ));
-        }
+        http.remove("former_names");
     }
     if let Some(roles) = table(document, "roles")
         && let Some(observer) = roles.get_mut("observer")
@@ -57,20 +44,6 @@ pub(crate) fn translate(document: &mut DeTable<'_>) -> Vec<Invalid> {
         }
     }
     invalid
-}
-
-/// Whether the daemon also serves the former names of JSON fields and metrics. By default it does
-/// if the cluster comes from the old version.
-pub(crate) fn serves_former_names(config: &Path, data_folder: &Path) -> bool {
-    let text = hivemind_atomic_file::read_text(config).unwrap_or_default();
-    let mut document = DeTable::parse_recoverable(&text).0.into_inner();
-    match table(&mut document, "http")
-        .and_then(|http| http.remove("former_names"))
-        .map(Spanned::into_inner)
-    {
-        Some(DeValue::Boolean(is_on)) => is_on,
-        _ => is_converted(data_folder) || has_joined_converted_cluster(data_folder),
-    }
 }
 
 #[cfg(test)]
@@ -96,18 +69,10 @@ mod tests {
         ] {
             assert_eq!(parse(former).unwrap(), parse(today).unwrap());
         }
-        for (invalid, key) in [
-            ("[http]\nallowed_hosts = []\nhosts = []", "http.hosts"),
-            ("[http]\n\nformer_names = 1", "http.former_names"),
-        ] {
-            let problems = parse(invalid).unwrap_err();
-            assert_eq!(
-                problems
-                    .iter()
-                    .map(|problem| (problem.line, problem.key.as_str()))
-                    .collect::<Vec<_>>(),
-                [(5, key)]
-            );
-        }
+        let problems = parse("[http]\nallowed_hosts = []\nhosts = []").unwrap_err();
+        let places = problems
+            .iter()
+            .map(|problem| (problem.line, problem.key.as_str()));
+        assert_eq!(Vec::from_iter(places), [(5, "http.hosts")]);
     }
 }
