@@ -98,7 +98,12 @@ def test_all_paths_of_a_name_with_a_certificate_redirect_each_method_unless_they
     listed = json.loads(proxies.founder.hivemind("routes", SITE, "--json"))["routes"]
     assert {one["certificate"] for one in listed} == {SITE}
 
-    claims = {"X-Forwarded-Proto": "https", "Forwarded": "for=192.0.2.7;proto=https", "CF-Visitor": '{"scheme":"https"}', "X-Forwarded-Ssl": "on"}
+    claims = {
+        "X-Forwarded-Proto": "https",
+        "Forwarded": "for=192.0.2.7;proto=https",
+        "CF-Visitor": '{"scheme":"https"}',
+        "X-Forwarded-Ssl": "on",
+    }
     for proxy, (name, value) in itertools.product(proxies.all, claims.items()):
         status, text = ask(proxy, "GET", "/admin/", {name: value})
         assert status == 421 and "trusted_proxies" in text, name

@@ -159,7 +159,8 @@ def test_a_longer_path_inherits_the_rules_of_an_include_but_not_its_content(prox
     (tmp_path / "index.html").write_text("page")
     (tmp_path / "users").write_text("ann:{PLAIN}secret\n")
     spa = f"root {tmp_path}; try_files $uri /index.html; expires 1d; auth_basic Staff; auth_basic_user_file {tmp_path}/users;"
-    save(proxies, "spa", spa + r" location /api/private/ { deny all; } location ^~ /docs/ { deny all; } location ~ \.bak$ { deny all; } location ~ \.csv$ { }")
+    nested = ["/api/private/ { deny all; }", "^~ /docs/ { deny all; }", r"~ \.bak$ { deny all; }", r"~ \.csv$ { }"]
+    save(proxies, "spa", spa + "".join(f"location {block}" for block in nested))
     root = f'[[http]]\nnames = ["{SITE}"]\ninclude = "spa"\n'
     proxies.publish(instances(ECHO_PORT) + root + "".join(route(SITE) + f'path = "{path}"\n' for path in ("/api/", "/docs/search/")))
     for proxy in proxies.all:
