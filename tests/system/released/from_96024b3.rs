@@ -67,13 +67,17 @@ fn the_cluster_continues_with_all_its_data() {
         ("www.hive CNAME", "web1.node.hive."),
         ("_ipp._tcp.printer.hive SRV", "1 2 631 printer.hive."),
         ("9.7.0.10.in-addr.arpa PTR", "printer.hive."),
-        ("www.example.org A", "10.0.0.11"),
     ] {
         machine.poll(
             &format!("ask-dns {question}"),
             &json!(format!("{answer}\n")),
         );
     }
+    // No DNS server has the zone of the last record.
+    machine.poll(
+        r#"api eu1 /api/v1/configs/web1 | jq -c '.. | select(.name? == "www.example.org.")' | grep -c 10.0.0.11"#,
+        &json!(1),
+    );
     machine.poll(
         "api eu1 /api/v1/services | jq -c '[.services[] | [.name, .port, .tags]]'",
         &json!([["web", 8080, ["v2"]]]),
