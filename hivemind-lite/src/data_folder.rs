@@ -18,7 +18,7 @@ use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_pki::CertificateFileError;
 use hivemind_storage::{LOCK_FILE, OpenError};

@@ -86,7 +86,9 @@ fn start_log(verbose: u8, output: &'static TerminalOutput) {
         "transport",
     ]
     .map(|name| (format!("hivemind_{name}"), nodes));
-    let own = of_nodes.into_iter().chain([("hivemind".to_owned(), roles)]);
+    let own = of_nodes
+        .into_iter()
+        .chain(["hivemind", "hivemind_services::acme"].map(|name| (name.to_owned(), roles)));
     let lines = fmt::layer()
         .with_ansi(output.has_colours())
         .with_writer(output)

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+pub use hivemind_basic_roles::observer::Observer;
 pub(crate) use hivemind_consul_api::{DEFAULT_PORT as CONSUL_PORT, role_at as consul_api_at};
 use hivemind_core::role::{GivenSetting, InstalledRole, RoleDescriptor, RoleSettings};
 pub use hivemind_dns_processor::role::DnsProcessor;
@@ -22,12 +23,11 @@ pub use hivemind_host::{
     host_of_file, role_for_one_machine,
 };
 pub use hivemind_nginx::PrivateNginx;
-pub use hivemind_observer::Observer;
 
 /// The roles that the user can add to the first voter. To add one, add its crate to `Cargo.toml`,
 /// and its descriptor here.
 pub const ROLES: &[RoleDescriptor] = &[
-    hivemind_hosts_file::ROLE,
+    hivemind_basic_roles::hosts_file::ROLE,
     hivemind_nginx::ROLE,
     hivemind_haproxy_role::ROLE,
 ];

@@ -8,7 +8,9 @@ mod http_server;
 pub mod runs;
 
 #[doc(inline)]
-pub use hivemind_config_file::{ConfigFile, InstallError, Installed};
+pub use hivemind_base::config_file::{ConfigFile, InstallError, Installed};
+#[doc(inline)]
+pub use hivemind_base::supervisor::{ProblemSources, Supervisor};
 #[doc(inline)]
 pub use hivemind_core::{
     groups::CommandContext,
@@ -52,8 +54,6 @@ pub use hivemind_sections::{
     HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceInstances,
     ServiceSection,
 };
-#[doc(inline)]
-pub use hivemind_supervisor::{ProblemSources, Supervisor};
 #[doc(inline)]
 pub use hivemind_transport::TransportStats;
 

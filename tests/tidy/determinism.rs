@@ -60,12 +60,11 @@ fn find_io_in_roles(files: &[File]) -> Vec<Finding> {
         .collect()
 }
 
-/// What roles share does I/O for their outer halves. Only the formats and the templates are pure.
+/// Of `base`, only the templates belong to the pure part of a role.
 fn is_role(file: &File) -> bool {
-    let is_in = |folder: &str| file.path.starts_with(folder);
-    is_in("roles/support/sections/")
-        || is_in("roles/support/template/")
-        || (is_in("roles/") && !is_in("roles/support/"))
+    ["roles/", "hivemind-node/base/src/template/"]
+        .iter()
+        .any(|folder| file.path.starts_with(folder))
 }
 
 /// The code before the outer half of a role.

@@ -9,7 +9,7 @@ const CHECKED_FOLDERS: [&str; 2] = ["hivemind-node/", "roles/"];
 const UNCHECKED_FOLDERS: [&str; 3] = [
     "hivemind-node/cli/",
     "hivemind-node/runtime/src/testing/",
-    "roles/support/atomic_file/",
+    "hivemind-node/base/src/atomic_file/",
 ];
 
 /// Code that can create a file, or make one larger.
@@ -120,8 +120,11 @@ const WRITERS: &[(&str, Decision)] = &[
     ("roles/nginx/src/saved_guards.rs", Small),
     ("roles/nginx/src/service.rs", Small),
     ("roles/nginx/src/working_routes.rs", Small),
-    ("roles/support/config_file/src/installation.rs", Outside),
-    ("roles/support/config_file/src/lib.rs", Outside),
+    (
+        "hivemind-node/base/src/config_file/installation.rs",
+        Outside,
+    ),
+    ("hivemind-node/base/src/config_file/mod.rs", Outside),
 ];
 
 fn writes_files(file: &File) -> bool {

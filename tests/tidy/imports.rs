@@ -329,27 +329,19 @@ fn find_bincode(files: &[File]) -> Vec<Finding> {
     find_outside(files, "bincode", "hivemind-core/types/src/wire/codec.rs")
 }
 
-/// Crates in `roles` that are not roles, but used by them.
-const SHARED_BY_ROLES: &str = "support/";
-
 /// The crates of roles, as code names them.
 fn role_crates() -> Vec<String> {
-    let manifest = |file: &File| {
-        Some(
-            file.path
-                .strip_prefix("roles/")?
-                .strip_suffix("/Cargo.toml")?
-                .to_owned(),
-        )
+    let name = |file: &File| {
+        let name = file
+            .text
+            .lines()
+            .find_map(|line| line.strip_prefix("name = "))?;
+        Some(name.trim_matches('"').replace('-', "_"))
     };
-    let folders = super::tracked_files::tracked_files()
+    super::tracked_files::tracked_files()
         .iter()
-        .filter_map(manifest)
-        .filter(|folder| !folder.starts_with(SHARED_BY_ROLES))
-        .collect::<Vec<_>>();
-    folders
-        .into_iter()
-        .map(|folder| format!("hivemind_{folder}"))
+        .filter(|file| file.path.starts_with("roles/") && file.path.ends_with("/Cargo.toml"))
+        .filter_map(name)
         .collect()
 }
 
@@ -591,7 +583,7 @@ fn only_the_lists_of_roles_name_the_crates_of_roles() {
             ),
             (
                 "hivemind-node/src/node/mod.rs",
-                "use hivemind_observer::Observer;\n",
+                "use hivemind_basic_roles::observer::Observer;\n",
             ),
         ],
         &[

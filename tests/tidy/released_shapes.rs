@@ -21,9 +21,9 @@ const EDGE: [&str; 6] = [
     "roles/host/src/file/mod.rs",
     "roles/host/src/file/released.rs",
     "roles/host/src/services/store.rs",
-    "roles/support/sections/src/encoding.rs",
-    "roles/support/sections/src/lib.rs",
-    "roles/support/sections/src/released/",
+    "hivemind-core/sections/src/encoding.rs",
+    "hivemind-core/sections/src/lib.rs",
+    "hivemind-core/sections/src/released/",
 ];
 
 fn released_shapes(files: &[File]) -> Vec<Finding> {

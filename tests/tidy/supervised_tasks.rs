@@ -10,7 +10,7 @@ const UNCHECKED_FOLDERS: [&str; 2] = ["hivemind-node/cli/", "hivemind-node/runti
 /// Finds tasks and threads that are started without a word about their supervisor in the line
 /// before, or in the next four.
 fn unsupervised_tasks(files: &[File]) -> Vec<Finding> {
-    const WHY: &str = "run this task with a `hivemind_supervisor::Supervisor`, or write `// Not supervised: REASON` before it";
+    const WHY: &str = "run this task with a `hivemind_base::supervisor::Supervisor`, or write `// Not supervised: REASON` before it";
     let check = |file: &File| {
         let (code, lines): (_, Vec<&str>) = (
             rust_source::production_code(file),

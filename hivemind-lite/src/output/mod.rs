@@ -7,9 +7,9 @@ use std::fmt;
 use std::io::{self, IsTerminal as _, Write};
 use std::time::Duration;
 
+use hivemind_base::supervisor::Supervisor;
 use hivemind_core::printable::is_control;
 use hivemind_core::role::ProblemReporter;
-use hivemind_supervisor::Supervisor;
 use rustyline::ExternalPrinter;
 use tokio::time::Instant;
 use tracing_subscriber::fmt::MakeWriter;

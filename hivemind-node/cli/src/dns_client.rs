@@ -127,7 +127,7 @@ async fn exchange_tcp(
 ) -> io::Result<Vec<u8>> {
     let mut stream = match connection.take() {
         Some(stream) => stream,
-        None => hivemind_net::connect_to(address).await?,
+        None => hivemind_base::net::connect_to(address).await?,
     };
     let length = u16::try_from(query.len()).expect("a name has at most 255 bytes");
     stream

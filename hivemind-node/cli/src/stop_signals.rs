@@ -4,7 +4,7 @@ use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 
-use hivemind_process::process_tree;
+use hivemind_base::process::process_tree;
 use rustix::process::{Signal, getpid};
 use signal_hook::flag::register_conditional_shutdown;
 use signal_hook::iterator::SignalsInfo;

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use hivemind_supervisor::Backoff;
+use hivemind_base::supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
 use crate::error::Refused as _;

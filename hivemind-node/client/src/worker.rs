@@ -12,8 +12,8 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_records::internal::requests;
-use hivemind_supervisor::Backoff;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 

@@ -5,7 +5,7 @@ use std::future::pending;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_net::{is_local_address, source_address};
+use hivemind_base::net::{is_local_address, source_address};
 use hivemind_runtime::NodeHandle;
 use tokio::time::sleep;
 

@@ -28,15 +28,15 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser as _;
-use hivemind_acme::AcmeTask;
 use hivemind_api::model::{DaemonSettings, Reloaded};
+use hivemind_base::net::accepts_remote_clients;
+use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
-use hivemind_net::accepts_remote_clients;
 use hivemind_runtime::internal::ProtocolRuntime;
-use hivemind_supervisor::TaskOwner as _;
+use hivemind_services::acme::AcmeTask;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 

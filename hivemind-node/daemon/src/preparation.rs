@@ -229,7 +229,8 @@ fn create_default_files(config: &Path, sources: &SettingsSources, settings: &Nod
         // With it, the daemon also starts after the token file is deleted. The directory may be
         // read-only.
         let template = settings_template::<&str>(&[]);
-        let written = hivemind_atomic_file::replace_with_mode(config, template.as_bytes(), 0o644);
+        let written =
+            hivemind_base::atomic_file::replace_with_mode(config, template.as_bytes(), 0o644);
         if let Err(error) = written {
             tracing::debug!(path = %config.display(), %error, "cannot create the settings file");
         }

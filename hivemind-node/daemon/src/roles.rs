@@ -22,11 +22,11 @@ use hivemind_sections::internal::{CONSUL_ROLE, DnsHandle, ProxyHandle};
 
 /// All roles that the settings file can enable, in the order of the file.
 pub const ROLES: &[RoleDescriptor] = &[
-    hivemind_observer::ROLE,
+    hivemind_basic_roles::observer::ROLE,
     hivemind_host::ROLE,
     hivemind_dns_processor::ROLE,
     hivemind_nginx::ROLE,
-    hivemind_hosts_file::ROLE,
+    hivemind_basic_roles::hosts_file::ROLE,
     hivemind_consul_api::ROLE,
 ];
 

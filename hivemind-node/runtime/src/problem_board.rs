@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use hivemind_base::supervisor::{ProblemSources, Supervisor};
 use hivemind_core::internal::{ROLE_REPORT_PREFIX, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::ProblemReporter;
-use hivemind_supervisor::{ProblemSources, Supervisor};
 use tokio::sync::watch;
 
 /// The current problems by source.

@@ -5,10 +5,10 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, Supervisor, TaskTracker, catch_panic};
 use hivemind_core::role::{
     AnyApply, AnyDesiredState, BoxError, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
 };
-use hivemind_supervisor::{Backoff, Supervisor, TaskTracker, catch_panic};
 use tokio::sync::watch;
 
 /// The delays before retries.

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::internal::{HostRecords, MissingRecords, ProxyHandle};
-use hivemind_supervisor::Backoff;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 

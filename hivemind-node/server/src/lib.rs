@@ -43,5 +43,5 @@ pub use tls::browser_certificate::{CertificateFiles, tls_for_browsers};
 // Version 0.1.1 has exported these from here.
 pub use hivemind_api::origin::is_same_origin;
 pub use hivemind_api::{Anonymous, rfc3339};
-pub use hivemind_net::{accepts_remote_clients, listen, listen_early};
+pub use hivemind_base::net::{accepts_remote_clients, listen, listen_early};
 pub use hivemind_services::region_copies::region_plans;

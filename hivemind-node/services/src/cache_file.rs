@@ -15,7 +15,7 @@ pub fn read_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
 }
 
 fn try_read_json<T: DeserializeOwned>(path: &Path) -> io::Result<Option<T>> {
-    let Some(bytes) = hivemind_atomic_file::read(path)? else {
+    let Some(bytes) = hivemind_base::atomic_file::read(path)? else {
         return Ok(None);
     };
     // The parser's own message can quote the content.

@@ -1,8 +1,9 @@
 //! A part of `hivemind-node`, which chooses what is public: depend on that crate, not on this one.
 //!
 //! What needs only the handle of a node: the lists of members and services, the history with the
-//! timeline, webhooks, and syslog.
+//! timeline, webhooks, syslog, and automatic certificates.
 
+pub mod acme;
 pub mod cache_file;
 pub mod catalog;
 mod drained_services;

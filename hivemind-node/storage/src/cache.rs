@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;

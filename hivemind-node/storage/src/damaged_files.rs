@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use crate::error::OpenError;
 use crate::raft_folders::RaftFolders;

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file::internal::lacks_descriptor;
+use hivemind_base::atomic_file::lacks_descriptor;
 use thiserror::Error;
 
 /// Why a data directory cannot be opened. No acknowledged data is changed.

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::storage::Identity;
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_config::{CONFIG_LIMIT, SignedConfig};
 

@@ -6,7 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, RecoveredRaftLog};
 

@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::catch_panic;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::wire::feature::FeatureName;
-use hivemind_supervisor::catch_panic;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 
 use super::acknowledgements::{extended_timeout, round_trip};

@@ -8,10 +8,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::Destination;
-use hivemind_supervisor::Backoff;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 

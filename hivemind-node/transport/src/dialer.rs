@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, catch_panic};
 use hivemind_core::ids::PublicKey;
-use hivemind_supervisor::{Backoff, catch_panic};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout, timeout_at};
 

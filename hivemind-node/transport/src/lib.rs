@@ -50,11 +50,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::{TaskTracker, catch_panic};
 use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::{Destination, MachineInput};
 use hivemind_core::wire::feature::FeatureName;
-use hivemind_supervisor::{TaskTracker, catch_panic};
 use quinn::{Endpoint, SendDatagramError, VarInt};
 use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;

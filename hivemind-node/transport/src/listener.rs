@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use hivemind_net::{FairSlotPool, PoolSlot, source_network};
+use hivemind_base::net::{FairSlotPool, PoolSlot, source_network};
 
 use super::Shared;
 use super::connection::{

@@ -8,7 +8,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
-use hivemind_supervisor::Backoff;
+use hivemind_base::supervisor::Backoff;
 use quinn::udp::UdpSocketState;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;

@@ -4,7 +4,7 @@
 use std::path::PathBuf;
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::host_config::Section;

@@ -4,8 +4,8 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::ServiceRegistry;
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::ids::Seq;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, Role as _, RoleContext, RoleDescriptor, RoleHandle,

@@ -44,7 +44,7 @@ impl FileContent {
 /// Whether a path names a host file: `*.toml`, except hidden files and the backups of editors
 /// (`web1.toml~`, `.web1.toml.swp`, `#web1.toml#`).
 pub fn is_host_file(path: &Path) -> bool {
-    hivemind_toml_reader::is_toml_file(path)
+    hivemind_base::toml_reader::is_toml_file(path)
         && !path
             .file_name()
             .unwrap_or_default()

@@ -1,7 +1,7 @@
 //! Runs the health checks of a host for an application that reads the host files itself.
 
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::catalog::HostServices;
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::role::ProblemReporter;
 use hivemind_types::wire::host_config::Section;
 

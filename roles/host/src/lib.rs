@@ -38,7 +38,7 @@ pub use file::{HostDefinition, HostFile, HostFileError, HostFileRules};
 pub use folder_change::{FolderChange, FolderUpdate};
 #[cfg(feature = "io")]
 #[doc(inline)]
-pub use hivemind_net::is_local_address as is_own_address;
+pub use hivemind_base::net::is_local_address as is_own_address;
 #[cfg(feature = "io")]
 pub use host_checker::HostChecker;
 pub use host_set::HostSet;

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use hivemind_net::{is_local_address, is_private};
+use hivemind_base::net::{is_local_address, is_private};
 
 use crate::file::HostFile;
 

@@ -10,11 +10,11 @@ use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use hivemind_net::is_local_address;
+use hivemind_base::net::is_local_address;
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
 use hivemind_sections::internal::checks_port_of;
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;

@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::catalog::{ChangeRequest, ChangeResponse, HostServices, ServiceEntry};
 use hivemind_sections::{
     Health, HealthStatus, SectionError, ServiceRegistry, ServiceRequestError, ServiceSelector,
 };
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::ids::Seq;
 use hivemind_types::internal::{ExpectedDuring, Symptom};
 use hivemind_types::problem::ProblemKind;

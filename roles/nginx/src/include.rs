@@ -6,7 +6,7 @@
 
 use std::fmt::Write as _;
 
-use hivemind_template::Template;
+use hivemind_base::template::Template;
 
 use crate::buffer_sizes::BufferSizes;
 use crate::forwarding_headers::is_forwarding_header;

@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use hivemind_template::{LazyList, Template};
+use hivemind_base::template::{LazyList, Template};
 
 use crate::config::ProxyConfig;
 use crate::config::servers::Server;

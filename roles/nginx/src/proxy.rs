@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hivemind_net::is_local_address;
+use hivemind_base::net::is_local_address;
+use hivemind_base::supervisor::{Backoff, ProblemSources};
 use hivemind_sections::internal::ProxyHandle;
-use hivemind_supervisor::{Backoff, ProblemSources};
 use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{

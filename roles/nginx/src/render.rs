@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use hivemind_template::{Template, TemplateError};
+use hivemind_base::template::{Template, TemplateError};
 use thiserror::Error;
 
 use crate::config::ProxyConfig;
@@ -47,10 +47,11 @@ pub fn load_template(path: Option<&Path>) -> Result<Template, RenderError> {
             .map(with_functions)
             .map_err(Into::into);
     };
-    let text = hivemind_atomic_file::read_text(path).map_err(|error| RenderError::Unreadable {
-        path: path.to_owned(),
-        error,
-    })?;
+    let text =
+        hivemind_base::atomic_file::read_text(path).map_err(|error| RenderError::Unreadable {
+            path: path.to_owned(),
+            error,
+        })?;
     Ok(with_functions(Template::of_file(path, text)?))
 }
 

@@ -26,7 +26,7 @@ impl SavedCertificates {
     pub(crate) fn save(&self, certificates: &AutomaticCertificates) {
         let Some(file) = &self.0 else { return };
         let bytes = serde_json::to_vec(certificates).expect("they consist of strings and numbers");
-        if let Err(error) = hivemind_atomic_file::replace_with_mode(file, &bytes, 0o600) {
+        if let Err(error) = hivemind_base::atomic_file::replace_with_mode(file, &bytes, 0o600) {
             tracing::warn!(file = %file.display(), %error, "cannot save the automatic certificates");
         }
     }

@@ -43,7 +43,7 @@ impl SavedGuards {
         }
         let json =
             serde_json::to_vec(&self.current).expect("guards consist of strings and numbers");
-        match hivemind_atomic_file::replace(file, &json) {
+        match hivemind_base::atomic_file::replace(file, &json) {
             Ok(()) => self.saved.clone_from(&self.current),
             Err(error) => tracing::warn!(%error, "cannot save {FILE}"),
         }

@@ -286,10 +286,12 @@ fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
 }
 
 fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), InstallError> {
-    hivemind_atomic_file::replace_with_mode(path, bytes, mode).map_err(|error| InstallError::File {
-        action: "write",
-        path: path.to_owned(),
-        error,
+    hivemind_base::atomic_file::replace_with_mode(path, bytes, mode).map_err(|error| {
+        InstallError::File {
+            action: "write",
+            path: path.to_owned(),
+            error,
+        }
     })
 }
 

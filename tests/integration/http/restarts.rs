@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use hivemind_basic_roles::observer::Observer;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Command, Outcome};
 use hivemind_node::http::model::{Event, EventPage, HistoryEntryKind, MemberHistory};
 use hivemind_node::http::{HttpListener, HttpServer};
 use hivemind_node::{Node, NodeBuilder};
-use hivemind_observer::Observer;
 use hivemind_pki::CertificateAuthority;
 use hivemind_test_support::cluster::{
     authority, builder, loopback, name, wait_for_leader, wait_until_member,

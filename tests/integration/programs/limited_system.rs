@@ -80,7 +80,7 @@ fn a_host_without_ipv6_joins_and_runs() {
 #[test]
 fn without_ipv6_no_ipv6_address_is_local() {
     with_filter(NO_IPV6, || {
-        let is_local = |text: &str| hivemind_net::is_local_address(text.parse().unwrap());
+        let is_local = |text: &str| hivemind_base::net::is_local_address(text.parse().unwrap());
         assert_eq!(
             ["::1", "fd00::1", "127.0.0.1"].map(is_local),
             [false, false, true]
@@ -101,7 +101,7 @@ fn without_ipv6_a_failed_connection_reports_the_error_of_ipv4() {
             .unwrap();
         for addresses in [[ipv4, ipv6], [ipv6, ipv4]] {
             let error = runtime
-                .block_on(hivemind_net::connect(&addresses))
+                .block_on(hivemind_base::net::connect(&addresses))
                 .unwrap_err();
             assert_eq!(error.kind(), ErrorKind::ConnectionRefused, "{addresses:?}");
         }

@@ -3,9 +3,9 @@
 use std::fs;
 use std::net::SocketAddr;
 
+use hivemind_basic_roles::observer::Observer;
 use hivemind_nginx::Nginx;
 use hivemind_node::{Node, NodeName, Role as _};
-use hivemind_observer::Observer;
 use hivemind_test_support::blocking_http;
 use hivemind_test_support::dns::{resolve, resolve_until, try_resolve};
 use hivemind_test_support::host::{Host, free_port, send};

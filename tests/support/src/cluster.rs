@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_basic_roles::observer::Observer;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::machine::Phase;
 use hivemind_core::role::{Role, RoleSpec};
@@ -21,7 +22,6 @@ use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpListener, HttpServer, HttpSettings};
 use hivemind_node::{CredentialSecret, JoinToken, JoinTokenRequest, Node, NodeBuilder};
-use hivemind_observer::Observer;
 use hivemind_pki::CertificateAuthority;
 use hivemind_sections::{DnsSection, HostSection, Section as _, Service, ServiceSection};
 use tempfile::TempDir;

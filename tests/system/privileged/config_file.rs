@@ -6,7 +6,7 @@ use std::os::unix::fs::{MetadataExt as _, chown, lchown, symlink};
 use std::process::{Command, Stdio};
 use std::{fs, io};
 
-use hivemind_config_file::{ConfigFile, InstallError};
+use hivemind_base::config_file::{ConfigFile, InstallError};
 use hivemind_test_support::time_limit::{TimedChild as _, TimedReader};
 
 const NEEDS_ROOT: &str = "run this test as root";

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, ServiceStatus};
-use hivemind_net::http::{Answer, HttpSender, Method, header, request};
+use hivemind_base::net::http::{Answer, HttpSender, Method, header, request};
 use hivemind_sections::Url;
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;

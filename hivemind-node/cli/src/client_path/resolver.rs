@@ -75,7 +75,7 @@ async fn look_up(name: String) -> Result<Records, String> {
 
 /// Without an entry, the C library asks this machine.
 fn first_name_server() -> IpAddr {
-    let text = hivemind_atomic_file::read_text(std::path::Path::new("/etc/resolv.conf"))
+    let text = hivemind_base::atomic_file::read_text(std::path::Path::new("/etc/resolv.conf"))
         .unwrap_or_default();
     let named = text.lines().find_map(|line| {
         line.strip_prefix("nameserver")?

@@ -4,8 +4,8 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hivemind_api::model::{HostListeners, Listeners, Member, MemberState};
+use hivemind_base::net::{is_local_address, source_address};
 use hivemind_daemon::roles::DNS_ROLE;
-use hivemind_net::{is_local_address, source_address};
 
 use super::step::{Observation, Outcome, Probes};
 use crate::connection::client::ApiClient;

@@ -36,7 +36,7 @@ impl CredentialFile {
 }
 
 fn read_secret(file: &Path) -> Result<String, CliError> {
-    let text = hivemind_atomic_file::read_text(file).map_err(|error| {
+    let text = hivemind_base::atomic_file::read_text(file).map_err(|error| {
         CliError::Usage(format!(
             "cannot read the credential file {}: {error}",
             file.display()

@@ -4,9 +4,9 @@ use std::cell::Cell;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::RetryPolicy;
 use hivemind_client::{EventSource, ServerSentEvent};
-use hivemind_supervisor::Backoff;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::sleep;

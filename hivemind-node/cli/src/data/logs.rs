@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{Record, RecordPage};
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::EVENTS;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_services::syslog::{METHOD, SEVERITIES, SyslogMessage};
-use hivemind_supervisor::Backoff;
 use serde::Serialize;
 use tokio::time::sleep;
 

@@ -418,7 +418,7 @@ impl EditedFile {
                 ));
             }
         }
-        hivemind_atomic_file::read_text(&self.0).map_err(|error| {
+        hivemind_base::atomic_file::read_text(&self.0).map_err(|error| {
             CliError::Refused(self.keep(&format!("cannot read the text: {error}")))
         })
     }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hivemind_api::Anonymous;
+use hivemind_base::net::{accepts_remote_clients, has_ipv6};
 use hivemind_daemon::internal::lasting_addresses;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::HttpTable;
-use hivemind_net::{accepts_remote_clients, has_ipv6};
 
 use super::cluster::{CONSUL_ROLE, Cluster};
 use super::consul::site::{Agent, machine_name};

@@ -5,7 +5,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, fchown};
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file::Replacement;
+use hivemind_base::atomic_file::Replacement;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_daemon::roles::{
@@ -88,8 +88,8 @@ impl HostFiles {
 
     fn version_here(&self, id: &str) -> Result<Version, CliError> {
         let path = self.path_of(id);
-        let content =
-            hivemind_atomic_file::read(&path).map_err(|error| failure("read", &path, &error))?;
+        let content = hivemind_base::atomic_file::read(&path)
+            .map_err(|error| failure("read", &path, &error))?;
         Ok(content
             .map(|content| Version::of(&[&content]))
             .unwrap_or_default())
@@ -243,7 +243,7 @@ impl HostFiles {
             for (path, text, decision) in group {
                 let written = match text {
                     Some(text) => self.write(path, text),
-                    None => hivemind_atomic_file::remove(path),
+                    None => hivemind_base::atomic_file::remove(path),
                 };
                 if let Err(error) = written {
                     // The files before this one are confirmed if possible. The first error says

@@ -172,7 +172,7 @@ impl Ledger {
     pub(super) fn in_file(file: PathBuf, datacenter: &str) -> Result<Self, CliError> {
         let location = file.display().to_string();
         let content =
-            hivemind_atomic_file::read(&file).map_err(|error| damaged(&location, error))?;
+            hivemind_base::atomic_file::read(&file).map_err(|error| damaged(&location, error))?;
         let notes = content
             .map(|json| serde_json::from_slice(&json))
             .transpose()
@@ -402,7 +402,7 @@ impl Ledger {
         }
         let unsaved = Vec::from_iter(std::mem::take(&mut self.unsaved));
         if let Store::File(file) = &self.store {
-            let saved = hivemind_atomic_file::replace(file, json(&self.notes).as_bytes());
+            let saved = hivemind_base::atomic_file::replace(file, json(&self.notes).as_bytes());
             return saved.map_err(|error| {
                 CliError::Refused(format!(
                     "cannot write {}: {error}; run this as root",

@@ -8,8 +8,8 @@ use std::os::unix::net::UnixListener;
 use std::path::PathBuf;
 
 use clap::Args;
+use hivemind_base::process::check_protected;
 use hivemind_daemon::settings_file::load_command_settings;
-use hivemind_process::check_protected;
 use hivemind_runtime::runs;
 
 use crate::error::CliError;

@@ -120,6 +120,6 @@ fn create(path: &Path) -> io::Result<()> {
         .open(path)?;
     let written = writeln!(file, "{}", SigningKey::generate().to_secret_text())
         .and_then(|()| file.sync_all());
-    let written = written.and_then(|()| hivemind_atomic_file::sync_parent(path));
+    let written = written.and_then(|()| hivemind_base::atomic_file::sync_parent(path));
     written.inspect_err(|_| drop(fs::remove_file(path)))
 }

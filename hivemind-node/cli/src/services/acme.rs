@@ -147,7 +147,7 @@ async fn is_unsafe_for_older_voters(
 }
 
 fn read_ca(file: &Path) -> Result<String, CliError> {
-    hivemind_atomic_file::read_text(file).map_err(|error| {
+    hivemind_base::atomic_file::read_text(file).map_err(|error| {
         CliError::Usage(format!(
             "cannot read {}: {error}; --directory-ca needs a certificate in PEM format",
             file.display()

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_base::net::accepts_remote_clients;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::region::RegionName;
@@ -17,7 +18,6 @@ use hivemind_daemon::settings_file::{
     AddressChoice, Assignment, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, EffectiveSettings,
     NodeSettings, SettingsSources, parse_address,
 };
-use hivemind_net::accepts_remote_clients;
 
 use crate::error::CliError;
 use crate::value_parsers::parse_peer_address;

@@ -92,7 +92,7 @@ pub(crate) fn read_passphrase(
 }
 
 pub(crate) fn read_file(file: &Path) -> Result<String, CliError> {
-    hivemind_atomic_file::read_text(file)
+    hivemind_base::atomic_file::read_text(file)
         .map_err(|error| CliError::Usage(format!("cannot read {}: {error}", file.display())))
 }
 

@@ -60,7 +60,7 @@ impl HttpSettings {
         if self.credential.is_none()
             && let Some(file) = file_in_environment("HIVEMIND_CREDENTIAL_FILE")
         {
-            let text = hivemind_atomic_file::read_text(&file).map_err(|error| {
+            let text = hivemind_base::atomic_file::read_text(&file).map_err(|error| {
                 HttpSettingsError::CredentialFile {
                     file: file.display().to_string(),
                     reason: error.to_string(),

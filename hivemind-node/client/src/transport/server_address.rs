@@ -195,7 +195,7 @@ impl ServerAddress {
                     .map_err(ConnectError::Refused)?,
             ),
             ServerAddress::Http(host_and_port) => {
-                let stream = hivemind_net::connect_to(host_and_port)
+                let stream = hivemind_base::net::connect_to(host_and_port)
                     .await
                     .map_err(ConnectError::Refused)?;
                 if sends_credential {
@@ -204,7 +204,7 @@ impl ServerAddress {
                 Box::new(stream)
             }
             ServerAddress::Https(host_and_port, tls) => {
-                let stream = hivemind_net::connect_to(host_and_port)
+                let stream = hivemind_base::net::connect_to(host_and_port)
                     .await
                     .map_err(ConnectError::Refused)?;
                 let connecting =
@@ -284,7 +284,7 @@ pub fn read_ca_certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>,
         file: file.display().to_string(),
         reason: reason.to_string(),
     };
-    let text = hivemind_atomic_file::read_text(file).map_err(|error| invalid(&error))?;
+    let text = hivemind_base::atomic_file::read_text(file).map_err(|error| invalid(&error))?;
     let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(text.as_bytes()).collect();
     let mut certificates =
         certificates.map_err(|_| invalid(&"not a PEM file with certificates"))?;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fs, io};
 
-use hivemind_net::internal::open_tcp_tables;
-use hivemind_net::tcp_table::{TcpSocketEntry, canonical, parse_entry};
+use hivemind_base::net::internal::open_tcp_tables;
+use hivemind_base::net::tcp_table::{TcpSocketEntry, canonical, parse_entry};
 
 /// Socket states in the kernel's tables.
 const ESTABLISHED: &str = "01";
@@ -83,7 +83,7 @@ fn find_users(
 mod tests {
     use std::net::{TcpListener, TcpStream};
 
-    use hivemind_net::internal::with_ipv4_fallback;
+    use hivemind_base::net::internal::with_ipv4_fallback;
 
     use super::*;
 

@@ -10,9 +10,9 @@ use std::io::{self, IsTerminal as _, Write as _, stderr};
 use std::panic::PanicHookInfo;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Supervisor;
 use hivemind_core::printable::{Printable, printable_lines};
 use hivemind_core::role::{Metric, MetricsReader};
-use hivemind_supervisor::Supervisor;
 use tokio::task::spawn_blocking;
 use tracing::Level;
 use tracing::field::Field;

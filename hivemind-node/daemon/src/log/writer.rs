@@ -217,7 +217,7 @@ mod tests {
         writer.write_all(LINE).unwrap();
         let passed_on = tokio::time::timeout(
             TIMEOUT,
-            hivemind_supervisor::catch_panic(writer.pass_on_panic()),
+            hivemind_base::supervisor::catch_panic(writer.pass_on_panic()),
         )
         .await;
         assert_eq!(passed_on, Ok(Err("injected panic".to_owned())));

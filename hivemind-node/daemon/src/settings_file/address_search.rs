@@ -5,7 +5,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use hivemind_net::is_local_address;
+use hivemind_base::net::is_local_address;
 use hivemind_runtime::{DEFAULT_PORT, own_address};
 
 use super::address_choice::AddressChoice;

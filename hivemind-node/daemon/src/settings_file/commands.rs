@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file::read_text;
+use hivemind_base::atomic_file::read_text;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
 use hivemind_core::runs::AllowRule;

@@ -204,7 +204,7 @@ impl EffectiveSettings {
         let text = format!(
             "# The options with which this host has joined. Settings in other files replace them.\n{lines}"
         );
-        hivemind_atomic_file::replace(&path, text.as_bytes())
+        hivemind_base::atomic_file::replace(&path, text.as_bytes())
             .map_err(|error| format!("cannot write {}: {error}", path.display()))
     }
 

@@ -23,7 +23,7 @@ pub(super) struct Found {
 impl Found {
     /// The file is missing before the host has joined, and only the daemon's user can read it.
     pub(super) fn load(data_dir: &Path) -> Self {
-        let text = hivemind_atomic_file::read_text(&data_dir.join(FILE)).unwrap_or_default();
+        let text = hivemind_base::atomic_file::read_text(&data_dir.join(FILE)).unwrap_or_default();
         let lines = text.lines().filter_map(|line| line.trim().rsplit_once(' '));
         Found {
             data_dir: data_dir.to_owned(),
@@ -84,13 +84,13 @@ impl Found {
             .into_iter()
             .map(|(key, value)| format!("{key} {value}\n"))
             .collect();
-        hivemind_atomic_file::replace(&self.data_dir.join(FILE), text.as_bytes())
+        hivemind_base::atomic_file::replace(&self.data_dir.join(FILE), text.as_bytes())
     }
 }
 
 /// The first label of the machine's host name.
 pub(super) fn host_name() -> Result<NodeName, String> {
-    let text = hivemind_net::internal::host_name();
+    let text = hivemind_base::net::internal::host_name();
     let label = text
         .trim()
         .split('.')

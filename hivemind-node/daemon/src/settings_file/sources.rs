@@ -9,10 +9,10 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use hivemind_atomic_file::read_text;
+use hivemind_base::atomic_file::read_text;
+use hivemind_base::toml_reader::is_toml_file;
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::Seed;
-use hivemind_toml_reader::is_toml_file;
 
 use super::assignment::{Assignment, VARIABLE_PREFIX};
 use super::error::SettingsFileError;

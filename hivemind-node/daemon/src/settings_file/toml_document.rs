@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use hivemind_api::model::DaemonSetting;
+use hivemind_base::toml_reader::{entries, key_path, line_and_column, syntax_message};
 use hivemind_core::role::{RoleSettings, SettingError, SettingValue};
-use hivemind_toml_reader::{entries, key_path, line_and_column, syntax_message};
 use toml::de::{DeTable, DeValue};
 
 use super::assignment::Assignment;

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::{Refusal, delete_own_instance, put_own_instance, with_secret};
 use hivemind_client::{ClientError, NodeSide as _, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{NewRecord, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::Backoff;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 

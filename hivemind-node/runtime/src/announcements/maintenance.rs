@@ -166,7 +166,7 @@ impl Maintenance {
 }
 
 fn read(file: &Path) -> io::Result<Option<SavedEntries>> {
-    let Some(bytes) = hivemind_atomic_file::read(file)? else {
+    let Some(bytes) = hivemind_base::atomic_file::read(file)? else {
         return Ok(None);
     };
     match bytes.split_last_chunk::<4>() {
@@ -181,10 +181,10 @@ fn read(file: &Path) -> io::Result<Option<SavedEntries>> {
 
 fn write(file: &Path, saved: &SavedEntries) -> io::Result<()> {
     if saved.entries.is_empty() {
-        return hivemind_atomic_file::remove(file);
+        return hivemind_base::atomic_file::remove(file);
     }
     let content = codec::encode(saved);
-    hivemind_atomic_file::replace_with_parts(
+    hivemind_base::atomic_file::replace_with_parts(
         file,
         &[&content[..], &crc32fast::hash(&content).to_le_bytes()[..]],
     )

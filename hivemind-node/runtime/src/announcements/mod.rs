@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::Entry;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::internal::{Refusal, check_instance_owner, rejection};
 use hivemind_client::{BoxFuture, ClientError, NodeSide as _, RegionClient};
 use hivemind_core::keys::hash;
@@ -28,7 +29,6 @@ use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
 use hivemind_records::internal::check_registry_key;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::{RwLock, watch};
 use tokio::time::timeout;
 

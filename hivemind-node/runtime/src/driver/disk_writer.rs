@@ -12,11 +12,11 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use hivemind_base::supervisor::{TaskTracker, panic_text};
 use hivemind_core::ids::WriteId;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::{Lane, WRITE_TIMEOUT, Write};
 use hivemind_storage::{GroupLogs, Storage, Written};
-use hivemind_supervisor::{TaskTracker, panic_text};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::machine::{Machine, MachineInput};
 use hivemind_core::time::Now;
 use hivemind_storage::GroupLogs;
-use hivemind_supervisor::Backoff;
 use tokio::time::Instant;
 
 use super::disk_writer::DiskWriter;

@@ -24,6 +24,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::{TaskTracker, catch_panic, panic_text};
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
 use hivemind_core::internal::{
@@ -36,7 +37,6 @@ use hivemind_core::role::AnyDesiredState;
 use hivemind_core::storage::Files;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_supervisor::{TaskTracker, catch_panic, panic_text};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;

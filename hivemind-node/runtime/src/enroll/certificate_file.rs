@@ -13,7 +13,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use webpki::EndEntityCert;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{
     CertificateFileError, NodeIdentity, certificate_key, certificate_pem, is_self_signed,

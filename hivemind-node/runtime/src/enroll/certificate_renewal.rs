@@ -18,6 +18,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::cluster_state::TrustedCas;
 use hivemind_core::context::Report;
 use hivemind_core::ids::{NodeName, PublicKey};
@@ -31,7 +32,6 @@ use hivemind_pki::{
     CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity,
     has_authority_key_id,
 };
-use hivemind_supervisor::Backoff;
 use hivemind_transport::{ConnectionRefusal, Transport};
 use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;

@@ -266,10 +266,11 @@ impl JoinToken {
     /// # Errors
     /// [`TokenFileError`].
     pub fn read(path: &Path) -> Result<Self, TokenFileError> {
-        let text = hivemind_atomic_file::read_text(path).map_err(|source| TokenFileError::Io {
-            path: path.to_owned(),
-            source,
-        })?;
+        let text =
+            hivemind_base::atomic_file::read_text(path).map_err(|source| TokenFileError::Io {
+                path: path.to_owned(),
+                source,
+            })?;
         JoinToken::parse(&text).map_err(|source| TokenFileError::Invalid {
             path: path.to_owned(),
             source,

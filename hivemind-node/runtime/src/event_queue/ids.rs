@@ -13,7 +13,7 @@ use std::ops::Range;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_client::internal::unique_id;
 use hivemind_core::keys::hash;
 use hivemind_core::wire::codec;

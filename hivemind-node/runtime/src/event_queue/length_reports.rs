@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::{Operation, Requests as _, requests, wire};
 use hivemind_client::later::QueueLength;
 use hivemind_client::{ClientError, Consistency};
@@ -9,7 +10,6 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::Backoff;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 

@@ -20,6 +20,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_api::model::SetAsideEvent;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::internal::Refusal;
 use hivemind_client::later::{QueueLength, QueuedBatch, QueuedEvent};
 use hivemind_client::{ClientError, NodeSide as _, RegionClient};
@@ -32,7 +33,6 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
 use tokio::time::timeout;
 

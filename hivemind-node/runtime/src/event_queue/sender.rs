@@ -11,6 +11,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::{
     ChunkSize, Piece, Refusal, Reply, Request as _, Requests as _, count_within, requests,
     transfer_chunk, wire,
@@ -25,7 +26,6 @@ use hivemind_core::regions::{EVENTS, StreamConfig};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::Backoff;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep, timeout};
 

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::{Supervisor, TaskOwner};
 use hivemind_client::{NodeSide as _, RegionClient};
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
@@ -33,7 +34,6 @@ use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::timing::Timing;
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
-use hivemind_supervisor::{Supervisor, TaskOwner};
 use hivemind_transport::LinkBytes;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -630,7 +630,7 @@ impl TaskOwner for NodeHandle {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_supervisor::TaskTracker;
+    use hivemind_base::supervisor::TaskTracker;
     use tokio::sync::watch;
 
     #[tokio::test]

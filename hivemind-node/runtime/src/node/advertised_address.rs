@@ -3,8 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use hivemind_net::internal::Ipv6Table;
-use hivemind_net::source_address;
+use hivemind_base::net::internal::Ipv6Table;
+use hivemind_base::net::source_address;
 
 use crate::seeds::Seed;
 
@@ -56,14 +56,14 @@ pub(super) fn remember_address_aboard(
     folder: &Path,
 ) -> Option<AdvertisedAddresses> {
     let path = folder.join(ADDRESS_FILE);
-    let stored: Option<IpAddr> = hivemind_atomic_file::read_text(&path)
+    let stored: Option<IpAddr> = hivemind_base::atomic_file::read_text(&path)
         .ok()
         .and_then(|text| text.trim().parse().ok());
     let ip = routed
         .and_then(|routed| routed.0.first().map(SocketAddr::ip))
         .or(stored)?;
     if stored != Some(ip)
-        && let Err(error) = hivemind_atomic_file::replace(&path, format!("{ip}\n").as_bytes())
+        && let Err(error) = hivemind_base::atomic_file::replace(&path, format!("{ip}\n").as_bytes())
     {
         tracing::warn!(
             "cannot store the address of this host for a start without its link: {error}"

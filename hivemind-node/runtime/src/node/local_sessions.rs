@@ -86,7 +86,8 @@ async fn save(path: PathBuf, boots: &Boots) -> io::Result<()> {
         .iter()
         .map(|(region, boot)| format!("{region} {boot:016x}\n"))
         .collect();
-    spawn_blocking(move || hivemind_atomic_file::replace(&path, lines.concat().as_bytes())).await?
+    spawn_blocking(move || hivemind_base::atomic_file::replace(&path, lines.concat().as_bytes()))
+        .await?
 }
 
 /// Returns false if it must be retried.

@@ -38,7 +38,7 @@ pub use tokens_and_credentials::{
 
 use crate::NodeHandle;
 use crate::driver::{ShutdownMode, StopReason};
-use hivemind_supervisor::TaskTracker;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_transport::{PartitionFilter, Transport};
 
 /// A running node. It has all methods of its [`NodeHandle`]. Dropping it kills it like

@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::{SocketAddr, UdpSocket};
 
-use hivemind_net::is_local_address;
+use hivemind_base::net::is_local_address;
 
 /// Whether another process may listen at `address`, while this one listens at `own`. A search at a
 /// silent address delays the start.

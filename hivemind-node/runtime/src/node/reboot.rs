@@ -55,8 +55,9 @@ async fn report_and_save(node: &NodeHandle, folder: Option<PathBuf>) {
     }
     node.is_boot_reported.send_replace(true);
     if saved != Some(current) {
-        let save =
-            move || hivemind_atomic_file::replace(&path, format!("{current:016x}\n").as_bytes());
+        let save = move || {
+            hivemind_base::atomic_file::replace(&path, format!("{current:016x}\n").as_bytes())
+        };
         if let Ok(Err(error)) = spawn_blocking(save).await {
             tracing::warn!("cannot save the boot id: {error}");
         }

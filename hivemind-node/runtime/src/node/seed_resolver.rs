@@ -4,9 +4,9 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{Phase, Status};
-use hivemind_supervisor::Backoff;
 
 use crate::NodeHandle;
 use crate::seeds::{Seed, resolve_concurrently};

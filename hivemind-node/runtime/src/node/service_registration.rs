@@ -3,11 +3,11 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use hivemind_base::net::{is_local_address, is_private};
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config;
-use hivemind_net::{is_local_address, is_private};
 use hivemind_sections::catalog::{ChangeRequest, HostServices};
 use hivemind_sections::{
     HostSection, IntoSections as _, Section as _, SectionError, Service, ServiceRegistry,

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
@@ -17,7 +18,6 @@ use hivemind_pki::NodeIdentity;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::ChangeRequest;
 use hivemind_sections::internal::RemoteServices;
-use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use super::files::{list_files, path_of, write_position};
 

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use hivemind_base::net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_core::ids::PublicKey;
-use hivemind_net::{FairSlotPool, PoolSlot, source_network};
 use tokio::time::Instant;
 
 /// Maximum number of concurrent connections of members, and the same number of other clients. So

@@ -5,14 +5,14 @@ mod limiter;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::net::FairSlotPool;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::{GroupId, PublicKey};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{HostCopies, MachineInput};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
-use hivemind_net::FairSlotPool;
 use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_supervisor::TaskTracker;
 use hivemind_transport::{extended_timeout, peer_public_key, round_trip};
 use quinn::{Connection, SendStream, VarInt};
 use tokio::sync::mpsc;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, TaskTracker};
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::ids::NodeName;
 use hivemind_core::machine::{MachineInput, Phase};
@@ -14,7 +15,6 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_supervisor::{Backoff, TaskTracker};
 use hivemind_types::internal::{drained_label, idle_label};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;

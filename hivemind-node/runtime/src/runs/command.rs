@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
 use hivemind_core::duration_text;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::run::{End, RunId, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
-use hivemind_process::{DEFAULT_PATH, Limits, Process, ProcessEnd, check_protected};
 use hivemind_types::internal::{is_after_reboot, is_bare_reboot, is_reboot};
 use nix::unistd::{Uid, User};
 use rustix::process::Signal;

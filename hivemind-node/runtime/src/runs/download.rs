@@ -12,13 +12,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_client::{ClientError, Consistency};
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::ChunkSize;
-use hivemind_supervisor::Backoff;
 use thiserror::Error;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

@@ -8,7 +8,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_core::runs::{Executor, ExecutorOutput, Journal, OutputRequest};
 use hivemind_core::settings::Settings;

@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::keys::hash;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::run::{MAX_REQUEST_BYTES, RunFile};

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::supervisor::{Backoff, TaskOwner as _};
 use hivemind_client::internal::{Query, Refused as _};
 use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
 use hivemind_core::groups::AccessError;
@@ -15,7 +16,6 @@ use hivemind_core::regions::{Record, Revision, SubjectFilter, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_records::internal::InstanceFilter;
-use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::fork_check::ForkCheck;

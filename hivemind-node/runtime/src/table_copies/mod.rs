@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::ClientError;
 use hivemind_client::internal::{Page, Query, Refusal, Reply, answer_from_copy};
 use hivemind_core::ids::GroupId;
@@ -31,7 +32,6 @@ use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::InstanceFilter;
 use hivemind_sections::internal::RemoteServices;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 

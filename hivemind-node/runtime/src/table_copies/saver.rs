@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use hivemind_supervisor::TaskOwner as _;
+use hivemind_base::supervisor::TaskOwner as _;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::stored_copies::{CopyStates, StoredCopies};

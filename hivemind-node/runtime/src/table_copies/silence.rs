@@ -9,11 +9,11 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::internal::{Query, wire};
 use hivemind_core::message::GroupRequest;
 use hivemind_core::regions::{DEFAULT_TABLE, StreamName};
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 

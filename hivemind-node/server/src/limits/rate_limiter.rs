@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use hivemind_net::source_network;
+use hivemind_base::net::source_network;
 use tokio::time::Instant;
 
 /// Buckets that are kept. If there are more clients, the one without requests for the longest time

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_core::problem::ProblemKind;
 use hivemind_runtime::Tunnel;
-use hivemind_supervisor::TaskOwner as _;
 use rustix::io::Errno;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, mpsc};

@@ -11,12 +11,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::internal::{ConsulHost, PortOwner};
+use hivemind_base::net::internal::is_redundant_fallback;
+use hivemind_base::net::{accepts_remote_clients, listen, listen_early};
+use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
-use hivemind_net::internal::is_redundant_fallback;
-use hivemind_net::{accepts_remote_clients, listen, listen_early};
 use hivemind_sections::internal::DnsHandle;
-use hivemind_supervisor::TaskOwner as _;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::sleep;

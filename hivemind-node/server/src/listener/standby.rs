@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use axum::http::Method;
 use hivemind_api::internal::{CONSUL_INDEX_PATH, ConsulSwitch};
+use hivemind_base::net::create_socket;
+use hivemind_base::net::http::{HttpSender, request};
+use hivemind_base::net::internal::with_ipv4_fallback;
 use hivemind_client::internal::Refused as _;
 use hivemind_client::{NodeSide as _, StreamName};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::region::RegionName;
-use hivemind_net::create_socket;
-use hivemind_net::http::{HttpSender, request};
-use hivemind_net::internal::with_ipv4_fallback;
 use hivemind_services::cache_file;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
@@ -104,7 +104,7 @@ impl Standby {
             return;
         }
         let json = serde_json::to_vec(&self.known).expect("the keys of its map are texts");
-        let saved = spawn_blocking(move || hivemind_atomic_file::replace(&file, &json))
+        let saved = spawn_blocking(move || hivemind_base::atomic_file::replace(&file, &json))
             .await
             .unwrap_or_else(|error| Err(error.into()));
         self.is_saved = saved.is_ok();

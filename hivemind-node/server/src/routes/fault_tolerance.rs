@@ -9,6 +9,7 @@ use hivemind_api::model::{
     ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress,
     Placement, SiteVoters, StateMachineReport, VoterCopy, VoterCopyState, VoterGroup,
 };
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::internal::{ComparisonFinding, Verdict, surveyed_comparisons};
@@ -17,7 +18,6 @@ use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
 use super::members::{MEMBER_NAME, unknown_member};

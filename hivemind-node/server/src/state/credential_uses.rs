@@ -163,7 +163,8 @@ impl CredentialUses {
         let path = file.lock().unwrap_or_else(PoisonError::into_inner);
         self.lock().is_unsaved = false;
         let bytes = serde_json::to_vec(&self.all())?;
-        hivemind_atomic_file::replace(&path, &bytes).inspect_err(|_| self.lock().is_unsaved = true)
+        hivemind_base::atomic_file::replace(&path, &bytes)
+            .inspect_err(|_| self.lock().is_unsaved = true)
     }
 }
 

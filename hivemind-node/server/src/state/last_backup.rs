@@ -62,7 +62,7 @@ impl LastBackup {
     fn save(&self) -> io::Result<()> {
         let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(path) = &*file else { return Ok(()) };
-        hivemind_atomic_file::replace(
+        hivemind_base::atomic_file::replace(
             path,
             format!("{}\n", self.time.load(Ordering::Relaxed)).as_bytes(),
         )

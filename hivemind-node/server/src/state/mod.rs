@@ -20,6 +20,7 @@ use axum::http::HeaderMap;
 use hivemind_api::Anonymous;
 use hivemind_api::internal::{ConsulHost, ConsulSwitch};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::ClientError;
 use hivemind_core::regions::StreamName;
 use hivemind_core::view::View;
@@ -29,7 +30,6 @@ use hivemind_services::catalog::SharedCatalog;
 use hivemind_services::history::History;
 use hivemind_services::timeline::Journal;
 use hivemind_services::web_hooks::WebHookDeliveries;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 

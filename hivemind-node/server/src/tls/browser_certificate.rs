@@ -45,7 +45,7 @@ impl CertificateFiles {
     /// The period of the certificate in the chain that expires first. It blocks. `None` if the file
     /// is unusable.
     pub(crate) fn validity(&self) -> Option<Validity> {
-        let text = hivemind_atomic_file::read_text(&self.certificate).ok()?;
+        let text = hivemind_base::atomic_file::read_text(&self.certificate).ok()?;
         let chain = CertificateDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok);
         chain
             .filter_map(|certificate| certificate_validity(&certificate))
@@ -54,7 +54,7 @@ impl CertificateFiles {
 
     fn read(&self) -> Result<CertifiedKey, String> {
         let text = |path: &PathBuf| {
-            hivemind_atomic_file::read_text(path)
+            hivemind_base::atomic_file::read_text(path)
                 .map_err(|error| format!("cannot read {}: {error}", path.display()))
         };
         let chain = CertificateDer::pem_slice_iter(text(&self.certificate)?.as_bytes())
@@ -152,8 +152,8 @@ pub fn tls_for_browsers(
     };
     let create = || -> Result<CertifiedKey, Box<dyn Error>> {
         let new = BrowserCertificate::new(&names)?;
-        hivemind_atomic_file::replace_with_mode(&files.key, new.key.as_bytes(), 0o600)?;
-        hivemind_atomic_file::replace(&files.certificate, new.certificate.as_bytes())?;
+        hivemind_base::atomic_file::replace_with_mode(&files.key, new.key.as_bytes(), 0o600)?;
+        hivemind_base::atomic_file::replace(&files.certificate, new.certificate.as_bytes())?;
         Ok(files.read()?)
     };
     let stored = files

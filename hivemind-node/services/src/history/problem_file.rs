@@ -28,7 +28,7 @@ pub(super) async fn save(node: &NodeHandle, problems: Vec<Diagnosis>) -> io::Res
     let write = move || -> io::Result<()> {
         let bytes = serde_json::to_vec(&problems)?;
         budget.check_growth(DiskUse::Timeline, 0, bytes.len() as u64)?;
-        hivemind_atomic_file::replace(&folder.join(FILE), &bytes)
+        hivemind_base::atomic_file::replace(&folder.join(FILE), &bytes)
     };
     spawn_blocking(write).await?
 }

@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
+use hivemind_base::net::internal::with_ipv4_fallback;
+use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_core::problem::ProblemKind;
-use hivemind_net::internal::with_ipv4_fallback;
 use hivemind_runtime::NodeHandle;
-use hivemind_supervisor::TaskOwner as _;
 use rustix::fs::{Mode, OFlags};
 use socket2::SockRef;
 use tokio::sync::watch;

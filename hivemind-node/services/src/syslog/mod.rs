@@ -24,12 +24,12 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use hivemind_base::supervisor::{TaskOwner as _, TaskRun, TaskTracker};
 use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_runtime::NodeHandle;
 use hivemind_runtime::internal::disk_budget;
 use hivemind_runtime::outbox::{FOLDER, QUEUE_FOLDER};
-use hivemind_supervisor::{TaskOwner as _, TaskRun, TaskTracker};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
 

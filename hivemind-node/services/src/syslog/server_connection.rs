@@ -6,8 +6,8 @@ use std::io::{self, BufRead as _, BufReader};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_net::tcp_table::{canonical, parse_entry};
-use hivemind_supervisor::Backoff;
+use hivemind_base::net::tcp_table::{canonical, parse_entry};
+use hivemind_base::supervisor::Backoff;
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -36,7 +36,7 @@ pub(super) enum AckStatus {
 
 impl ServerConnection {
     pub(super) async fn open(server: &str) -> io::Result<Self> {
-        let stream = timeout(TIMEOUT, hivemind_net::connect_to(server)).await??;
+        let stream = timeout(TIMEOUT, hivemind_base::net::connect_to(server)).await??;
         // Otherwise, the kernel goes on with a batch long after it was given up and sent again.
         SockRef::from(&stream).set_tcp_user_timeout(Some(TIMEOUT))?;
         let addresses = (stream.local_addr()?, stream.peer_addr()?);

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use hivemind_api::model::IdentifiedProblem;
+use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::internal::{ProblemSubject, Symptom};
@@ -21,7 +22,6 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
-use hivemind_supervisor::TaskTracker;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
 

@@ -9,7 +9,7 @@ use std::str::FromStr;
 use std::time::Duration;
 use std::{fmt, io};
 
-use hivemind_net::connect_to;
+use hivemind_base::net::connect_to;
 use http::StatusCode;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;

@@ -6,7 +6,7 @@ use std::{fmt, io};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::registry::Endpoint;
-use hivemind_net::{connect, lookup};
+use hivemind_base::net::{connect, lookup};
 use hivemind_sections::{ShownUrl, Url};
 use http::request::Builder;
 use http::{Method, Uri};
@@ -96,7 +96,7 @@ impl ReceiverUrl {
 
     /// Begins a POST request to it.
     pub fn post(&self) -> Builder {
-        hivemind_net::http::request(Method::POST, &self.authority, &self.path)
+        hivemind_base::net::http::request(Method::POST, &self.authority, &self.path)
     }
 
     /// The scheme, host and port.
@@ -271,7 +271,7 @@ impl AddressRules {
         if ip.is_loopback() && !self.allows_loopback {
             return Err(ForbiddenAddress::Loopback(ip));
         }
-        if self.own_ports.contains(&address.port()) && hivemind_net::is_local_address(ip) {
+        if self.own_ports.contains(&address.port()) && hivemind_base::net::is_local_address(ip) {
             return Err(ForbiddenAddress::OwnPort(address));
         }
         Ok(())

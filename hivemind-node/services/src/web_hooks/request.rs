@@ -10,11 +10,11 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_core::regions::Revision;
-use hivemind_core::time::Timestamp;
-use hivemind_net::http::{
+use hivemind_base::net::http::{
     Connection, HeaderMap, HttpSender, Request, SendError, StatusCode, header,
 };
+use hivemind_core::regions::Revision;
+use hivemind_core::time::Timestamp;
 use ring::hmac;
 use thiserror::Error;
 use tokio::sync::Semaphore;

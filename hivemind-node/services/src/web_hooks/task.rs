@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use hivemind_base::supervisor::{TaskOwner as _, TaskTracker};
 use hivemind_runtime::NodeHandle;
-use hivemind_supervisor::{TaskOwner as _, TaskTracker};
 use tokio::sync::oneshot;
 
 use super::{DelivererSettings, HttpProxy, WebHookDeliveries};

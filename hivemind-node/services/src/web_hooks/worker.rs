@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, TaskOwner as _};
 use hivemind_client::internal::{Query, Refused as _, Requests as _};
 use hivemind_client::{ClientError, Consistency, ConsumerReader, NodeSide as _, RegionClient};
 use hivemind_core::regions::{Delivery, NewRecord, Record, Revision, Settlement, Subject};
@@ -14,7 +15,6 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
-use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 

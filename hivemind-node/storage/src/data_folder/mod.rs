@@ -11,7 +11,7 @@ use std::os::unix::fs::{
 };
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use crate::disk_budget::Space;
 use crate::error::{OpenError, WriteError};

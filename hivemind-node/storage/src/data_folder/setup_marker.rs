@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use super::SETUP_MARKER;
 use crate::data_folder::{self};

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use super::data_folder::{MARKER, copy_ca, copy_file};
 

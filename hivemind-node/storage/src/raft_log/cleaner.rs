@@ -19,8 +19,8 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
-use hivemind_atomic_file::internal::open_patiently;
+use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_patiently;
 use raft_engine::Engine;
 use raft_engine::env::FileSystem;
 use raft_engine::internals::LogQueue;

@@ -20,8 +20,8 @@ use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hivemind_atomic_file as atomic_file;
-use hivemind_atomic_file::internal::open_patiently;
+use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_patiently;
 use raft_engine::Engine;
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 

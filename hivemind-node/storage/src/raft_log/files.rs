@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use hivemind_atomic_file::internal::open_patiently;
+use hivemind_base::atomic_file::open_patiently;
 use protobuf::{CodedInputStream, Message as _};
 use raft::eraftpb::Entry;
 use serde::{Deserialize, Serialize};

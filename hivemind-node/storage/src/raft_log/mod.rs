@@ -25,7 +25,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::{EntryId, changes_voters};
 use hivemind_core::storage::RaftEntry;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::GroupId;
 use hivemind_core::regions::GLOBAL;
 use raft_engine::env::DefaultFileSystem;

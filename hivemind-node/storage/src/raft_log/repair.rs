@@ -27,7 +27,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use crc32fast::Hasher;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 
 use super::files::{
     CHECKSUM, Extent, Extents, FILE_HEADER, LogFile, Queue, RECORD_HEADER_LENGTH, RecordHeader,

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, Weak};
 
-use hivemind_atomic_file::internal::lacks_descriptor;
+use hivemind_base::atomic_file::lacks_descriptor;
 use hivemind_core::ids::GroupId;
 use rustix::fs::{Advice, fadvise};
 

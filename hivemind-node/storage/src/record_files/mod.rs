@@ -14,8 +14,8 @@ use std::time::{Duration, SystemTime};
 use std::{fs, thread};
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
-use hivemind_atomic_file::internal::open_patiently;
+use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_patiently;
 use hivemind_core::ids::Digest256;
 use hivemind_core::storage::{File, FileError, FileId, FileReader, Files, Job, NewFile, Sizes};
 

@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use bytes::Bytes;
-use hivemind_atomic_file as atomic_file;
-use hivemind_atomic_file::internal::open_patiently;
+use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_patiently;
 use hivemind_core::ids::{ClusterId, NodeId};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_core::wire::codec;

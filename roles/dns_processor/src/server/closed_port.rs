@@ -7,7 +7,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_supervisor::Backoff;
+use hivemind_base::supervisor::Backoff;
 use quinn_udp::UdpSocketState;
 use tokio::net::UdpSocket;
 use tokio::time::sleep;

@@ -17,7 +17,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use hivemind_supervisor::ProblemSources;
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_types::role::{Apply, ProblemReporter};
 use quinn_udp::UdpSocketState;
 use tokio::net::{TcpListener, UdpSocket};
@@ -316,7 +316,7 @@ impl Server {
 
 /// The addresses that a server binds for those in its settings.
 pub(crate) fn usable_addresses(addresses: &[SocketAddr]) -> Vec<SocketAddr> {
-    if hivemind_net::has_ipv6() {
+    if hivemind_base::net::has_ipv6() {
         addresses.to_vec()
     } else {
         without_ipv6(addresses)

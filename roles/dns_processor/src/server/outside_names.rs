@@ -105,7 +105,7 @@ impl OutsideNames {
 /// Empty after any failure: only the text of an error tells a missing name from a failed resolver.
 async fn look_up(name: &DnsName) -> Vec<IpAddr> {
     // The name ends with a dot, so the search domains of this machine do not apply.
-    let found = hivemind_net::lookup((name.to_string(), 0), &THREADS)
+    let found = hivemind_base::net::lookup((name.to_string(), 0), &THREADS)
         .await
         .unwrap_or_default();
     found

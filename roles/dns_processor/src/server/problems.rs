@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_net::is_local_in_scope;
+use hivemind_base::net::is_local_in_scope;
 use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;

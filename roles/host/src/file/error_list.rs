@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use hivemind_toml_reader::line_and_column;
+use hivemind_base::toml_reader::line_and_column;
 
 use super::error::{FileProblem, HostFileError};
 

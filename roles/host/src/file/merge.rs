@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 
 use hivemind_types::text_file;
 
+use hivemind_base::toml_reader::line_and_column;
 use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES,
     MAX_SERVER_NAMES_PER_HOST,
 };
 use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection};
-use hivemind_toml_reader::line_and_column;
 use hivemind_types::ids::NodeName;
 
 use super::derived_names::{DerivedNames, RecordConflict};

@@ -24,9 +24,9 @@ mod table_reader;
 use std::net::IpAddr;
 use std::path::Path;
 
+use hivemind_base::toml_reader::{line_and_column, syntax_message};
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, dns_names};
-use hivemind_toml_reader::{line_and_column, syntax_message};
 use hivemind_types::ids::NodeName;
 use hivemind_types::text_file::{self, NotText};
 use toml::de::DeTable;

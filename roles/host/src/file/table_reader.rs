@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use hivemind_toml_reader::{Entry, entries, key_path};
+use hivemind_base::toml_reader::{Entry, entries, key_path};
 use hivemind_types::duration_text;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};

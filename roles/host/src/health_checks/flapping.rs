@@ -12,10 +12,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_base::supervisor::Backoff;
 use hivemind_sections::catalog::{HostServices, ServiceEntry, ServiceKey};
 use hivemind_sections::limits::MAX_INSTANCES;
 use hivemind_sections::{HealthStatus, ServiceSelector};
-use hivemind_supervisor::Backoff;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use serde::{Deserialize, Serialize};

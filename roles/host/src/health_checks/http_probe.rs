@@ -7,11 +7,11 @@ use std::error::Error;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 
-use hivemind_net::grpc::{HealthCall, HealthError};
-use hivemind_net::http::header::{
+use hivemind_base::net::grpc::{HealthCall, HealthError};
+use hivemind_base::net::http::header::{
     CONNECTION, CONTENT_LENGTH, HOST, HeaderName, HeaderValue, LOCATION,
 };
-use hivemind_net::http::{HeaderMap, HttpSender, Method, SendError, StatusCode, request};
+use hivemind_base::net::http::{HeaderMap, HttpSender, Method, SendError, StatusCode, request};
 use hivemind_sections::catalog::{Redirects, UrlProbe};
 use hivemind_sections::{HealthStatus, Url};
 use tokio::net::TcpStream;
@@ -360,7 +360,7 @@ async fn connect(address: &str) -> Result<TcpStream, String> {
     let connected = match address.parse::<SocketAddr>() {
         // A check has its own timeout, so it can save the system calls that set up keepalives.
         Ok(address) => TcpStream::connect(address).await,
-        Err(_) => hivemind_net::connect_to(address).await,
+        Err(_) => hivemind_base::net::connect_to(address).await,
     };
     connected.map_err(|error| format!("cannot connect to {address}: {error}"))
 }

@@ -17,11 +17,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::catalog::{
     CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
 };
 use hivemind_sections::{Health, HealthStatus, HttpRoutes, ServiceSelector};
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use serde::{Deserialize, Serialize};

@@ -6,10 +6,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, Supervisor};
 use hivemind_sections::catalog::{CheckKey, CheckSpec, Probe, names};
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{Health, HealthStatus, HttpRoutes, ServiceSelector, Url};
-use hivemind_supervisor::{Backoff, Supervisor};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -330,8 +330,8 @@ impl State {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_base::supervisor::ProblemSources;
     use hivemind_sections::limits::MAX_CHECK_OUTPUT;
-    use hivemind_supervisor::ProblemSources;
     use hivemind_types::role::ProblemReporter;
 
     use super::*;

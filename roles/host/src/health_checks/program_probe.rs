@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hivemind_process::{Process, ProcessEnd, ProcessOutput, check_protected};
+use hivemind_base::process::{Process, ProcessEnd, ProcessOutput, check_protected};
 use hivemind_sections::{HealthStatus, ServiceSelector};
 use tokio::task::spawn_blocking;
 

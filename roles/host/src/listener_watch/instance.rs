@@ -12,7 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_supervisor::Backoff;
+use hivemind_base::supervisor::Backoff;
 use tokio::time::Instant;
 
 use crate::health_checks::{CheckLink, QUICK_RESULTS};

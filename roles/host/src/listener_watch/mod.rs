@@ -14,8 +14,8 @@ use std::future::pending;
 use std::io;
 use std::net::IpAddr;
 
-use hivemind_net::internal::{SocketDiag, TcpSocket};
-use hivemind_net::is_local_address;
+use hivemind_base::net::internal::{SocketDiag, TcpSocket};
+use hivemind_base::net::is_local_address;
 use hivemind_sections::catalog::{CheckKey, HostServices, ServiceEntry, ServiceKey};
 use hivemind_sections::internal::addresses_of;
 use hivemind_sections::{HealthStatus, ServiceSelector};

@@ -9,7 +9,7 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use hivemind_atomic_file::sync_parent;
+use hivemind_base::atomic_file::sync_parent;
 use hivemind_sections::ServiceRequestError;
 use hivemind_sections::catalog::CheckKey;
 use serde::{Deserialize, Serialize};

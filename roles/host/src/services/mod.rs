@@ -16,6 +16,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::SectionError;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
 use hivemind_sections::catalog::{
@@ -23,7 +24,6 @@ use hivemind_sections::catalog::{
     Target,
 };
 use hivemind_sections::internal::{ServicesSize, check_services, size_of_services};
-use hivemind_supervisor::ProblemSources;
 use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::wire::feature::{SERVICES_2, V0_1_3, V0_1_5};

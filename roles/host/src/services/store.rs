@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
 use hivemind_sections::internal::RouteExtension;
 use hivemind_sections::internal::{ServicesSize, check_services};

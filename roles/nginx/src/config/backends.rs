@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::net::SocketAddr;
 
-use hivemind_template::LazyList;
+use hivemind_base::template::LazyList;
 use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
 

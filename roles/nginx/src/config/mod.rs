@@ -18,7 +18,7 @@ pub(crate) mod upstreams;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use hivemind_template::LazyList;
+use hivemind_base::template::LazyList;
 use serde::Serialize;
 
 use self::lost_guards::guarded_routes;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_sections::internal::{AutomaticCertificates, IssuedCertificate};
 use hivemind_types::text_file;
 use x509_parser::certificate::Validity;

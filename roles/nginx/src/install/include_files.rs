@@ -122,7 +122,7 @@ impl IncludeFiles {
         };
         for (name, text) in changed {
             fs::create_dir_all(&self.copies)?;
-            hivemind_atomic_file::replace_with_mode(
+            hivemind_base::atomic_file::replace_with_mode(
                 &self.copies.join(name),
                 text.as_bytes(),
                 mode,

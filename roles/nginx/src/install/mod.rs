@@ -24,8 +24,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
 
-use hivemind_atomic_file::Rewrite;
-use hivemind_template::Template;
+use hivemind_base::atomic_file::Rewrite;
+use hivemind_base::template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::time::timeout;

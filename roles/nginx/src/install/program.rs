@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use hivemind_net::http::{HttpSender, Method, request};
+use hivemind_base::net::http::{HttpSender, Method, request};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use thiserror::Error;
 use tokio::net::TcpStream;

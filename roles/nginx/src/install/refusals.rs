@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_template::Template;
+use hivemind_base::template::Template;
 
 use super::candidate::Candidate;
 use super::{InstallError, Installer, Rendered};

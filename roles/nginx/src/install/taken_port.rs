@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 
-use hivemind_net::internal::open_tcp_tables;
-use hivemind_net::tcp_table::parse_entry;
+use hivemind_base::net::internal::open_tcp_tables;
+use hivemind_base::net::tcp_table::parse_entry;
 
 /// The state of a listening socket in the kernel's tables.
 const LISTEN: &str = "0A";

@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_api::model::{AdoptedSecret, CredentialDetail};
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_runtime::CredentialSecret;
 
 use crate::error::CliError;

@@ -79,7 +79,7 @@ pub(crate) async fn ui(
             "cannot listen on {wanted}: {error}; choose another --port"
         ))
     };
-    let listener = hivemind_net::listen(wanted).map_err(taken)?;
+    let listener = hivemind_base::net::listen(wanted).map_err(taken)?;
     let address = listener.local_addr().map_err(taken)?;
     let secret = || random_id().map(|id| format!("{id:032x}"));
     let proxy = Arc::new(Proxy {

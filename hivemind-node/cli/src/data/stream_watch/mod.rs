@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::ConsumerBody;
+use hivemind_base::process::process_tree;
 use hivemind_client::{ServerSentEvent, routes};
 use hivemind_core::regions::StreamName;
-use hivemind_process::process_tree;
 
 use self::reader::Reader;
 use super::consumers;

@@ -7,9 +7,9 @@ use std::pin::pin;
 use std::process::{ExitStatus, Stdio};
 
 use hivemind_api::model::DeliveredRecord;
+use hivemind_base::process::process_tree;
 use hivemind_client::retry_delay;
 use hivemind_core::regions::Settlement;
-use hivemind_process::process_tree;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 use tokio::task::JoinSet;

@@ -65,7 +65,8 @@ impl AgentFiles {
     }
 
     fn add(&mut self, file: &Path) -> Result<(), String> {
-        let text = hivemind_atomic_file::read_text(file).map_err(|error| error.to_string())?;
+        let text =
+            hivemind_base::atomic_file::read_text(file).map_err(|error| error.to_string())?;
         let is_json =
             file.extension().is_some_and(|ending| ending == "json") && !text.trim().is_empty();
         let parsed = if is_json {

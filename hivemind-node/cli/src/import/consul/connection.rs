@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
+use hivemind_base::supervisor::Backoff;
 use hivemind_client::percent_encoded;
 use hivemind_sections::Url;
-use hivemind_supervisor::Backoff;
 use http::{HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::rt::TokioIo;
@@ -261,7 +261,7 @@ impl Consul {
             .uri(uri)
             .header(header::HOST, host)
             .body(Full::new(body.clone()))?;
-        let connect = || timeout(TIMEOUT, hivemind_net::connect_to(&self.address));
+        let connect = || timeout(TIMEOUT, hivemind_base::net::connect_to(&self.address));
         match &self.transport {
             Transport::Plain => self.exchange(connect().await??, request).await,
             Transport::Tls(connector, name) => {
@@ -335,9 +335,10 @@ fn read_token(args: &ConnectionArgs) -> Result<Option<HeaderValue>, CliError> {
         .clone()
         .or_else(|| variable("CONSUL_HTTP_TOKEN_FILE").map(PathBuf::from))
     {
-        Some(file) => {
-            Some(hivemind_atomic_file::read_text(&file).map_err(|error| unreadable(&file, error))?)
-        }
+        Some(file) => Some(
+            hivemind_base::atomic_file::read_text(&file)
+                .map_err(|error| unreadable(&file, error))?,
+        ),
         None => variable("CONSUL_HTTP_TOKEN"),
     };
     let header = token
@@ -349,7 +350,8 @@ fn read_token(args: &ConnectionArgs) -> Result<Option<HeaderValue>, CliError> {
 }
 
 fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, CliError> {
-    let text = hivemind_atomic_file::read_text(file).map_err(|error| unreadable(file, error))?;
+    let text =
+        hivemind_base::atomic_file::read_text(file).map_err(|error| unreadable(file, error))?;
     let items = T::pem_slice_iter(text.as_bytes())
         .collect::<Result<Vec<T>, _>>()
         .ok()

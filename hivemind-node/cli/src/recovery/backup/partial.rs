@@ -11,7 +11,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use age::Encryptor;
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hivemind_api::key_escape::stored_key;
-use hivemind_atomic_file::follow_links;
-use hivemind_config_file::{ConfigFiles, InstallError, Installed, OutputFile, ShellCommand};
+use hivemind_base::atomic_file::follow_links;
+use hivemind_base::config_file::{ConfigFiles, InstallError, Installed, OutputFile, ShellCommand};
 use hivemind_records::internal::marked_path;
 use rustix::fs::Mode;
 use rustix::process::umask;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::SyncCompleted;
-use hivemind_supervisor::Backoff;
+use hivemind_base::supervisor::Backoff;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{sleep, timeout};

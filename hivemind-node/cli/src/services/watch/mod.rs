@@ -12,9 +12,9 @@ mod stuck_report;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_base::process::process_tree;
+use hivemind_base::supervisor::Backoff;
 use hivemind_daemon::ServiceNotifier;
-use hivemind_process::process_tree;
-use hivemind_supervisor::Backoff;
 use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::pending;
 use std::path::{Path, PathBuf};
 
-use hivemind_config_file::ShellCommand;
+use hivemind_base::config_file::ShellCommand;
 
 use super::args::WatchArgs;
 use super::files::Files;

@@ -12,10 +12,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
+use hivemind_base::template::Template;
 use hivemind_client::later::PROTECTED;
 use hivemind_core::regions::Subject;
 use hivemind_sections::catalog::{Distance, names, nearest};
-use hivemind_template::Template;
 use serde_json::{Map, Value};
 
 use super::followers::Lists;
@@ -301,7 +301,7 @@ pub(super) fn read_template(path: &Path) -> Result<Template, String> {
             path.display()
         ));
     }
-    let text = hivemind_atomic_file::read_text(path)
+    let text = hivemind_base::atomic_file::read_text(path)
         .map_err(|error| format!("cannot read the template {}: {error}", path.display()))?;
     Template::of_file(path, text).map_err(|error| error.to_string())
 }

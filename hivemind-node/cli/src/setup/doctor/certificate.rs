@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
+use hivemind_base::net::accepts_remote_clients;
 use hivemind_daemon::settings_file::NodeSettings;
-use hivemind_net::accepts_remote_clients;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{NodeIdentity, Validity, is_valid_for_address};
 use hivemind_runtime::enroll;

@@ -6,11 +6,11 @@ use std::net::SocketAddr;
 
 use hivemind_api::Anonymous;
 use hivemind_api::model::Status;
+use hivemind_base::net::{listen as listen_http, listen_early};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_daemon::roles::is_own_address;
 use hivemind_daemon::settings_file::NodeSettings;
-use hivemind_net::{listen as listen_http, listen_early};
 use hivemind_pki::NodeIdentity;
 use hivemind_runtime::Seed;
 use hivemind_runtime::enroll::{EnrollError, check_reachable, own_addresses, renew_certificate};

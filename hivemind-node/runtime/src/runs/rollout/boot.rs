@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use hivemind_atomic_file as atomic_file;
-use hivemind_process::{DEFAULT_PATH, Process, ProcessEnd};
+use hivemind_base::atomic_file;
+use hivemind_base::process::{DEFAULT_PATH, Process, ProcessEnd};
 use nix::unistd::Uid;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;

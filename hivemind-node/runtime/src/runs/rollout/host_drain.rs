@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_atomic_file as atomic_file;
+use hivemind_base::atomic_file;
 use hivemind_client::Consistency;
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::problem::ProblemKind;

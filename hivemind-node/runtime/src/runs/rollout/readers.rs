@@ -7,12 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServicePage, ServiceStatus};
+use hivemind_base::net::http::{Connection, Request};
+use hivemind_base::net::internal::{fetch, http_over};
 use hivemind_client::percent_encoded;
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_net::http::{Connection, Request};
-use hivemind_net::internal::{fetch, http_over};
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
 use hivemind_types::internal::Substitutes;

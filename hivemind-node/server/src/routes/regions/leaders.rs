@@ -6,13 +6,13 @@ use axum::response::Response;
 use hivemind_api::model::{
     ActionOutcome, ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody,
 };
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::{RECORDS_3, SITES};
 use hivemind_core::wire::region::RegionName;
-use hivemind_supervisor::Backoff;
 use tokio::time::{sleep, timeout_at};
 
 use super::{REGION_NAME, region_name};

@@ -2,12 +2,12 @@
 //! a voter responds.
 
 use axum::response::Response;
-use hivemind_acme::{Administration, AdministrationError};
 use hivemind_api::model::{
     AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeRetryBody, AcmeStatus, ActionOutcome,
     ApiErrorKind,
 };
 use hivemind_core::wire::feature::V0_1_5;
+use hivemind_services::acme::{Administration, AdministrationError};
 
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Responder, Route};

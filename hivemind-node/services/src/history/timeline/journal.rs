@@ -160,7 +160,7 @@ impl Journal {
             Some((remaining_lines, mut opened)) => opened
                 .write_all(lines(&new)?.as_bytes())
                 .map(|()| remaining_lines)?,
-            None => hivemind_atomic_file::replace(
+            None => hivemind_base::atomic_file::replace(
                 &file.path,
                 lines(without_old(&self.added_after(&mut 0), now))?.as_bytes(),
             )

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_base::supervisor::{Backoff, TaskOwner as _};
 use hivemind_client::{Consistency, NodeSide as _, RegionClient};
 use hivemind_core::internal::{Diagnosis, ProblemList};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
 use hivemind_runtime::internal::data_folder;
-use hivemind_supervisor::{Backoff, TaskOwner as _};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 

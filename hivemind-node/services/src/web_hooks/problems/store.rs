@@ -147,9 +147,9 @@ impl LedgerStore {
         let unshared = self.unshared.clone();
         let save = spawn_blocking(move || -> io::Result<()> {
             if unshared.is_empty() {
-                return hivemind_atomic_file::remove(&path);
+                return hivemind_base::atomic_file::remove(&path);
             }
-            hivemind_atomic_file::replace(&path, &serde_json::to_vec(&unshared)?)
+            hivemind_base::atomic_file::replace(&path, &serde_json::to_vec(&unshared)?)
         });
         // The changes stay in memory. A disk that fails is reported separately, and must not stop
         // its own report.
