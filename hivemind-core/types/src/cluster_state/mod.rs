@@ -734,6 +734,12 @@ impl ClusterState {
         self.features.iter().any(|feature| feature.as_str() == name)
     }
 
+    /// Whether the cluster has enabled all features up to version 0.1.5. The leader of the control
+    /// plane does that as soon as it runs this version.
+    pub fn has_passed_gate(&self) -> bool {
+        feature::GATED.iter().all(|name| self.has_feature(name))
+    }
+
     /// The number of hosts that the cluster can admit.
     pub fn max_enrolled(&self) -> usize {
         crate::wire::access::MAX_ENROLLED

@@ -87,12 +87,22 @@ pub const V0_1_5: &str = "v0-1-5";
 /// All formats, messages and rules that version 0.1.5 does not know.
 pub const V0_2_0: &str = "v0-2-0";
 
-/// The features up to version 0.1.2. The length is a part of the type, so this list cannot grow.
-#[deprecated(
-    since = "0.1.3",
-    note = "it lacks the features of later versions; use `ALL`"
-)]
-pub const KNOWN: [(&str, &str); 10] = *ALL.first_chunk().expect("no feature is ever removed");
+/// The features up to version 0.1.5. This version needs all of them, so nobody can hold them back.
+pub const GATED: [&str; 13] = [
+    CREDENTIALS_2,
+    HOSTS_2,
+    MANY_HOSTS,
+    RECORDS_2,
+    RECORDS_3,
+    REGION_COPIES,
+    SERVICES_2,
+    SESSIONS,
+    SITES,
+    TIMING,
+    V0_1_3,
+    V0_1_4,
+    V0_1_5,
+];
 
 /// The names of the optional features of this build, each with a description for people. New ones
 /// are added at the end.
