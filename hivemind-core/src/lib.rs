@@ -1,38 +1,29 @@
 #![doc = include_str!("../README.md")]
 
 mod copies;
-mod node_message;
-mod released;
-
-// Modules that contain nothing for applications that embed a node are hidden.
-#[doc(hidden)]
 pub mod groups;
 pub mod machine;
-#[doc(hidden)]
+mod node_message;
 pub mod raft;
 pub mod regions;
-#[doc(hidden)]
 pub mod runs;
 #[cfg(test)]
 mod tests;
 
 use hivemind_types::{bounded_map, caught_panic};
-#[doc(hidden)]
 pub use hivemind_types::{
     cluster_state, duration_text, error, injected_bug, keys, printable, rng, size_text, text_file,
     time,
 };
-#[doc(inline)]
+
 pub use hivemind_types::{ids, problem, role, settings, view, wire};
 
-#[doc(hidden)]
-pub use crate::released::paths::{
-    configs, context, control, events, frame, membership, message, storage, timers,
-};
+pub use hivemind_membership::protocol::node_message::{ControlGroupMessage, NodeFrame, NodeMessage};
+pub use hivemind_membership::protocol::{frame, message};
+pub use hivemind_membership::{context, control, storage};
 
 /// What only other crates of hivemind need. It is not offered to applications, and may change with
 /// any version.
-#[doc(hidden)]
 pub mod internal {
     pub use hivemind_membership::context::links::may_overtake;
     pub use hivemind_raft::{
@@ -65,7 +56,7 @@ pub mod internal {
     pub use crate::machine::recovery::backup::{
         SavedStateMachine, held_backup, unconfirmed_backup,
     };
-    pub use crate::machine::recovery::backup_outline::backup_outline;
+    
     pub use crate::machine::recovery::offline_backup::{
         OfflineBackup, OfflineChoice, OfflineError, SavedGroup,
     };

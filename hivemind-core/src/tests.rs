@@ -3,19 +3,18 @@
 
 use hivemind_membership::control::ReplicatedState;
 use hivemind_membership::fixture::cluster_state;
-use hivemind_membership::protocol::control_outcome::ControlOutcome;
 use hivemind_membership::protocol::frame::{self, Header};
 use hivemind_membership::protocol::message::{ClusterSnapshot, GroupOutcome};
 use hivemind_membership::storage;
 use hivemind_types::testing::{Format, Sampler};
 use serde::{Deserialize, Serialize};
 
+use crate::wire::command::{Outcome, Proposal};
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::keys::Purpose;
 use crate::node_message::{NodeFrame, NodeMessage};
 use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
-use crate::wire::command::Proposal;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};
 use crate::wire::host_config::{HeldConfig, HostConfig};
@@ -85,7 +84,7 @@ fn the_encoding_of_log_entries_is_as_released() {
             crate::wire::feature::V0_1_3,
         )
         .with_added_variant("Command::ResizeRegion", crate::wire::feature::V0_1_3)
-        .with::<ControlOutcome>("Outcome")
+        .with::<Outcome>("Outcome")
         .with::<Event>("Event")
         .with::<Proposal<bytes::Bytes>>("GroupProposal")
         .with::<RegionCommand>("RegionCommand")
@@ -264,18 +263,3 @@ fn the_comparison_of_encodings_finds_each_kind_of_change() {
     );
 }
 
-#[test]
-fn every_required_feature_is_known() {
-    let known: Vec<&str> = crate::wire::feature::ALL
-        .iter()
-        .map(|(name, _)| *name)
-        .collect();
-    for (name, command) in Sampler::new(&[]).samples::<ControlOperation>() {
-        assert!(
-            command
-                .required_feature()
-                .is_none_or(|feature| known.contains(&feature)),
-            "{name} needs an unknown feature"
-        );
-    }
-}

@@ -195,7 +195,7 @@ impl DataFolder {
         let lock = lock(path)?;
         let format = path.join(FORMAT_FILE);
         if has_format {
-            hivemind_storage::legacy::convert_lite_folder(path).map_err(io_error)?;
+            hivemind_storage::migrate::convert_lite_folder(path).map_err(io_error)?;
         }
         if !has_format {
             atomic_file::replace(&format, FORMAT.as_bytes())

@@ -11,8 +11,8 @@ use hivemind_types::time::{Now, Time};
 use hivemind_types::wire::codec;
 
 use crate::context::timers::Timers;
-use crate::context::transmit::{Transmit, Transmits};
-use crate::context::{Context, Outbox, OutgoingMessage};
+use crate::context::transmit::Transmit;
+use crate::context::{Context, Outbox};
 
 /// Everything that a [`Context`] refers to, for one node.
 #[allow(missing_docs, reason = "`Context` documents the same fields")]
@@ -28,9 +28,8 @@ pub struct TestContext {
 }
 
 impl TestContext {
-    /// The context of the node [`id(counter)`](id), with the default settings. Its messages become
-    /// the released type, for [`Self::sent`]. Prefer [`Self::with_transmit_queue`].
-    pub fn new(counter: u64) -> Self {
+    /// The context of the node [`id(counter)`](id), with the default settings. 
+pub fn new(counter: u64) -> Self {
         TestContext {
             now: Now {
                 time: Time::from_origin(std::time::Duration::from_secs(1)),
@@ -46,13 +45,6 @@ impl TestContext {
         }
     }
 
-    /// Like [`Self::new`], but messages are queued as in a machine, for [`Self::take_transmits`].
-    pub fn with_transmit_queue(counter: u64) -> Self {
-        TestContext {
-            timers: Timers::with_transmit_queue(),
-            ..TestContext::new(counter)
-        }
-    }
 
     /// Borrows the fields for one call of a subsystem.
     pub fn ctx(&mut self) -> Context<'_> {
@@ -69,22 +61,9 @@ impl TestContext {
     }
 
     /// Removes and returns the messages that were sent so far.
-    ///
-    /// # Panics
-    /// If the context has no transmit queue, because the result would always be empty.
     pub fn take_transmits(&mut self) -> Vec<Transmit> {
-        assert!(
-            matches!(self.timers.transmits, Transmits::Queued(_)),
-            "the context has no transmit queue"
-        );
-        self.timers.transmits.take().into()
-    }
-
-    /// Removes and returns the messages in the outbox. It lacks those that the released type does
-    /// not have.
-    pub fn sent(&mut self) -> Vec<OutgoingMessage> {
-        self.out.sends.drain(..).collect()
-    }
+self.out.transmits.drain(..).collect()
+}
 }
 
 /// The encoded state of a cluster with one member.

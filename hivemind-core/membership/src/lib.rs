@@ -13,7 +13,7 @@ pub mod swim;
 pub mod context;
 pub mod event_source;
 pub mod protocol;
-pub mod released;
+
 mod rendezvous_hash;
 pub mod storage;
 

@@ -15,7 +15,7 @@ pub use hivemind_types::internal::{
 };
 use hivemind_types::problem::Problem;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::feature::{self, FeatureName};
+use hivemind_types::wire::feature::{self};
 use hivemind_types::wire::host_config::SignedConfig;
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +99,6 @@ pub enum Write {
 
 impl Write {
     /// Addresses the writes of a Raft group to its log.
-    #[doc(hidden)]
     pub fn of_group(group: GroupId, writes: Vec<RaftWrite>) -> Vec<Write> {
         writes
             .into_iter()
@@ -191,23 +190,13 @@ pub fn operator_change_key(index: u64) -> Bytes {
     key(b'o', index)
 }
 
+/// The format of 0.1.5. This version writes what no older one can read, whatever is enabled.
+pub const OLDEST_WRITTEN_FORMAT: u32 = 6;
+
 /// The format number that the data of a node needs in this cluster. A release that lacks an enabled
 /// feature refuses that number.
 pub fn stored_format(state: &ClusterState) -> u32 {
-    let format_of = |name: &FeatureName| match name.as_str() {
-        feature::V0_2_0 => 7,
-        feature::V0_1_5 => 6,
-        feature::V0_1_4 => 5,
-        feature::V0_1_3 => 4,
-        feature::RECORDS_3
-        | feature::CREDENTIALS_2
-        | feature::SERVICES_2
-        | feature::HOSTS_2
-        | feature::SITES
-        | feature::TIMING => 3,
-        _ => 2,
-    };
-    state.features().iter().map(format_of).max().unwrap_or(1)
+    if state.has_feature(feature::V0_2_0) { 7 } else { OLDEST_WRITTEN_FORMAT }
 }
 
 /// The maximum size of a cache entry, in bytes.

@@ -134,7 +134,7 @@ impl<S: Subsystem> TestNetwork<S> {
             .get(&id)
             .map(|former| (former.context.boot.count(), former.next_timer));
         let (starts, next_timer) = former.unwrap_or_default();
-        let mut context = TestContext::with_transmit_queue(id.counter());
+        let mut context = TestContext::new(id.counter());
         context.rng = self.rng.fork();
         context.boot = BootNonce::new(starts + 1, self.rng.next() as u32);
         let node = Node {

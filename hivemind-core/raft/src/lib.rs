@@ -30,7 +30,7 @@ pub use crate::entry_panic::{CONTROL_PLANE_NAME, GroupPanic, way_out};
 pub use crate::environment::{Environment, GroupTimer, Link, PendingTimer};
 pub use crate::group::RaftGroup;
 pub use crate::group::flush::Flush;
-pub use crate::group_core::PeerFeatures;
+
 pub use crate::group_core::output::{DifferingState, GroupOutput, RepairCounts};
 pub use crate::job::{Job, JobResult, WriteAhead};
 pub use crate::log::bootstrap::{bootstrap_log, log_of_snapshot};

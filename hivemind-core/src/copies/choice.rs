@@ -9,7 +9,6 @@ use crate::cluster_state::ClusterState;
 use crate::groups::{LogEnd, RegionCopy};
 use crate::ids::{GroupId, NodeId, NodeName};
 use crate::regions::GLOBAL;
-use crate::wire::feature;
 use crate::wire::region::RegionName;
 
 /// A copy of a region on one host.
@@ -214,20 +213,12 @@ fn continuing_hosts(
         .as_ref()
         .and_then(|name| state.region(name))
         .is_some_and(|(group, _)| group > best.group);
-    let is_listed = known.is_some_and(|region| {
-        voters
-            .iter()
-            .filter(|voter| region.has_member(**voter))
-            .count()
-            * 2
-            > voters.len()
-    });
     let may_be_deleted = best
         .region
         .as_ref()
         .is_some_and(|name| state.may_be_deleted_region(name, best.group));
     let can_continue =
-        !is_replaced && !may_be_deleted && (is_listed || state.has_feature(feature::REGION_COPIES));
+        !is_replaced && !may_be_deleted ;
     let votes = |(host, copy): &&(&HostCopies, &CopyInfo)| {
         copy.group == best.group
             && copy.is_replica
@@ -339,7 +330,7 @@ pub enum RegionRecoveryError {
     OtherContent(String),
     /// The state machine still has the voters of the cluster.
     #[error(
-        "only `hivemind recover` continues this state machine, until you run `hivemind features enable v0-1-3`"
+        "only `hivemind recover` continues this state machine, until the upgrade is complete"
     )]
     NotARegion,
     /// The backup is not of this cluster.
@@ -369,7 +360,7 @@ pub(super) fn check_content(
     {
         return Err(RegionRecoveryError::OtherContent(copy.id()));
     }
-    if copy.group.is_state_machine() && !state.has_feature(feature::V0_1_3) {
+    if copy.group.is_state_machine() && !state.has_passed_gate() {
         return Err(RegionRecoveryError::NotARegion);
     }
     Ok(())

@@ -13,7 +13,6 @@ use super::{HostAccess, HostView, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::feature::V0_1_3;
 use crate::wire::region::{RegionInfo, RegionName};
 
 /// The region that the state machine with this [fixed id](GroupId::of_state_machine) has become.
@@ -133,7 +132,7 @@ impl RegionCopies {
         state: &ClusterState,
         host: &HostView<'_>,
     ) -> Option<ControlOperation> {
-        if !state.has_feature(V0_1_3) {
+        if !state.has_passed_gate() {
             return None;
         }
         self.logs_without_program(host)
@@ -190,8 +189,8 @@ impl RegionCopies {
         );
         Some(format!(
             "this host has a copy of {what}, and cannot run it; start its program with this data \
-             directory. After a restore, the program can also join on another host: that needs \
-             the feature {V0_1_3}. `hivemind region copies` lists the copy"
+             directory. After a restore, the program can also join on another host. \
+             `hivemind region copies` lists the copy"
         ))
     }
 }

@@ -21,7 +21,6 @@ use super::{HostAccess, HostView, LogReplacement, NewLog, Output, RegionCopies};
 use crate::cluster_state::ClusterState;
 use crate::ids::GroupId;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::feature;
 use crate::wire::region::{MAX_REGION_VOTERS, RegionInfo, RegionName};
 
 impl RegionCopies {
@@ -170,7 +169,7 @@ pub(super) fn adoption(
     host: &HostView<'_>,
 ) -> Option<ControlOperation> {
     let fixed = GroupId::of_state_machine(name.as_str());
-    if !state.has_feature(feature::V0_1_3)
+    if !state.has_passed_gate()
         || state.region(&name).is_some()
         || !state.has_room_for(fixed)
     {

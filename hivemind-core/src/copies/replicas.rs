@@ -29,7 +29,6 @@ use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::regions::Region;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
 /// The number of regions whose voters a node confirms at once. After a restore, one voter can lead
@@ -125,7 +124,7 @@ impl RegionCopies {
         for group in others {
             self.update_unknown_group(group, host);
         }
-        self.store_region_labels(&host.view());
+        self.store_region_labels();
     }
 
     /// Whether the node has data of a group in a replica, or in a log with which it can start one.
@@ -157,20 +156,11 @@ impl RegionCopies {
         }
     }
 
-    /// Without the feature, the names are only stored if the cluster state lacks one.
-    fn store_region_labels(&mut self, host: &HostView<'_>) {
-        let Some(state) = host.own.cluster_state else {
-            return;
-        };
-        let is_unknown =
-            |group| !state.regions().contains_key(&group) && self.has_replica_data(group, host);
-        if state.has_feature(feature::REGION_COPIES) || host.own_groups().any(is_unknown) {
-            self.outputs
-                .extend(self.set_aside.store_labels().map(Output::PersistLater));
-        }
-    }
+    fn store_region_labels(&mut self) {
+self.outputs.extend(self.set_aside.store_labels().map(Output::PersistLater));
+}
 
-    /// The cluster state of a new generation may be older than the logs of the regions again.
+/// The cluster state of a new generation may be older than the logs of the regions again.
     pub(crate) fn on_new_generation(&mut self) {
         self.replicas.listed.clear();
         self.replicas.deleted.clear();
@@ -481,8 +471,7 @@ impl RegionCopies {
                 .any(|voter| state.is_member(*voter) && !region.has_member(*voter)),
             None => state.region(&name).is_some() || state.has_room_for(group),
         };
-        let is_possible = state.has_feature(feature::REGION_COPIES)
-            && state.may_adopt_region(host.node, &name, group);
+        let is_possible =  state.may_adopt_region(host.node, &name, group);
         (is_needed && is_possible).then_some(ControlOperation::AdoptRegion {
             node: host.node,
             name,

@@ -563,7 +563,7 @@ impl Group {
 #[cfg(test)]
 mod tests {
     use hivemind_membership::fixture::{TestContext, id};
-    use hivemind_membership::protocol::message::Message;
+use hivemind_membership::protocol::node_message::{NodeMessage};
 
     use super::*;
     use crate::groups::channel::Query;
@@ -592,8 +592,8 @@ mod tests {
             );
             groups.process(&mut test.ctx());
             groups.regions_mut().remove(region, &mut test.ctx());
-            match test.sent().remove(0).message {
-                Message::Group {
+            match test.take_transmits().remove(0).message {
+                NodeMessage::Group {
                     message: GroupMessage::Forward(proposal),
                     ..
                 } => proposal.id,
@@ -635,10 +635,10 @@ mod tests {
         for is_stalled in [false, true] {
             group.replica.status.is_stalled = is_stalled;
             group.serve(|requests, parts| requests.send_due(parts, &mut test.ctx()));
-            let has_asked = test.sent().iter().any(|sent| {
+            let has_asked = test.take_transmits().iter().any(|sent| {
                 matches!(
                     sent.message,
-                    Message::Group {
+                    NodeMessage::Group {
                         message: GroupMessage::Query { .. },
                         ..
                     }

@@ -49,7 +49,6 @@ impl InstalledGroup {
 
     /// Installs the state machine of an application. It becomes a region, and requests reach it
     /// under [`GroupId::of_state_machine`].
-    #[doc(hidden)]
     pub fn state_machine<D: ReplicatedData>(name: RegionName, data: D) -> Self {
         let id = GroupId::of_state_machine(name.as_str());
         let factory: ReplicaFactory =

@@ -79,7 +79,7 @@ pub(crate) use self::state::frozen_copy::FrozenCopy;
 pub(crate) use self::state::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
 pub(crate) use self::state::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
 pub(crate) use self::state::replicated_state::{
-    empty_snapshot, files_of_snapshot, snapshot_data, snapshot_time,
+     files_of_snapshot, snapshot_data, snapshot_time,
 };
 use hivemind_membership::context::Context;
 use hivemind_membership::protocol::message::{GroupOutcome, GroupRequest};
@@ -94,7 +94,6 @@ pub use crate::raft::{LogEnd, SnapshotError};
 use hivemind_membership::storage::Write;
 
 use crate::wire::event::VotingStatus;
-use crate::wire::feature;
 
 pub(crate) enum GroupsOutput {
     /// A message of this member violates a rule.
@@ -248,17 +247,13 @@ impl Groups {
         );
     }
 
-    /// Whether this node leads a group, and all members understand if it says so in a survey.
+    /// Whether this node leads a group.
     pub(crate) fn reports_leadership(&self, id: GroupId) -> bool {
-        self.environment.access_rules.has_feature(feature::SITES)
-            && self.groups.get(&id).is_some_and(Group::is_leader)
+        self.groups.get(&id).is_some_and(Group::is_leader)
     }
 
     /// Asks the leader of a group to let `target` lead. There is no response.
     pub(crate) fn request_leader(&self, id: GroupId, target: NodeId, ctx: &mut Context<'_>) {
-        if !self.environment.access_rules.has_feature(feature::SITES) {
-            return;
-        }
         let Some(group) = self.groups.get(&id) else {
             return;
         };

@@ -44,7 +44,6 @@ use crate::injected_bug::InjectedBug;
 use crate::raft::client::{DueRequest, GroupClient, RequestTarget};
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::RECORDS_3;
 
 /// Why this node wants the leader to confirm that its replica is up to date.
 #[derive(Debug)]
@@ -95,7 +94,6 @@ impl GroupParts<'_> {
         Voters {
             group: self.group,
             members: self.members,
-            have_channel: self.replica.access_rules.has_feature(RECORDS_3),
             has_replica: self.replica.status.is_voter_or_learner,
             can_decide: self.can_decide(ctx),
             leader: self.replica.status.leader,

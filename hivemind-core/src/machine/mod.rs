@@ -114,7 +114,6 @@ pub use self::interface::status::Status;
 pub use self::lifecycle::prebuilt_cluster::{PrebuiltCluster, cached_config};
 pub use self::lifecycle::startup::{ClusterBootstrap, StartError, Startup};
 pub use self::recovery::backup::{Backup, BackupError, BackupSource, DecodedBackup, RestoreError};
-#[doc(hidden)]
 pub use self::recovery::snapshot_version::newer_snapshot_format;
 pub use self::requests::voter_survey::{SurveyId, SurveyResult};
 pub use crate::copies::{
@@ -122,7 +121,7 @@ pub use crate::copies::{
     region_outlooks,
 };
 pub use crate::groups::{Task, Workers};
-pub use crate::released::input::Input;
+
 
 use self::effect_queue::EffectQueue;
 use self::frames::early_frames::EarlyFrames;
@@ -214,7 +213,7 @@ pub struct Machine {
     surveys: Surveys,
     backups: BackupRelay,
     log_scrubs: LogScrubs,
-    /// See `lifecycle/legacy_groups.rs`.
+    /// See `lifecycle/founders.rs`.
     awaits_founders: bool,
 
     views: ViewBuilder,
@@ -609,7 +608,6 @@ impl Machine {
 
     /// The group that the [fixed id](GroupId::of_state_machine) of a state machine stands for now.
     /// Any other id stands for itself.
-    #[doc(hidden)]
     pub fn current_group(&self, group: GroupId) -> GroupId {
         self.groups.current(group)
     }
@@ -792,7 +790,7 @@ impl Machine {
         self.phase = Phase::Stopped;
         self.timers.clear();
         self.out = Outbox::default();
-        self.timers.transmits.take();
+        
         self.effects.push(Effect::Halt(reason));
     }
 }

@@ -1,5 +1,6 @@
 //! The messages between nodes. `hivemind-membership` defines all except those that carry records.
 
+mod codec;
 pub(crate) mod copy_report;
 mod peer;
 

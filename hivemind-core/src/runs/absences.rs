@@ -14,7 +14,6 @@ use crate::duration_text;
 use crate::ids::{NodeId, NodeName};
 use crate::regions::Run;
 use crate::time::Time;
-use crate::wire::feature::V0_1_5;
 use crate::wire::run::{End, Progress, Rollout, RunId, TargetResult, TargetState};
 
 /// A daemon restarts within this time, and many machines boot.
@@ -54,7 +53,7 @@ impl Absences {
             };
             for (host, state) in run.open_targets() {
                 let is_absent = *state != TargetState::Waiting && !view.reaches(host);
-                if is_absent && (rollout.reboots || needs_mark(run, host, view)) {
+                if is_absent && (rollout.reboots || !Rollouts::is_marked_absent(run, host)) {
                     let turn = (summary.id, host.clone());
                     let since = former.get(&turn).copied().unwrap_or(now);
                     self.0.insert(turn, since);
@@ -67,7 +66,7 @@ impl Absences {
     pub(super) fn due_mark(&self, view: VoterView<'_>, now: Time) -> Option<(RunId, NodeName)> {
         let (turn, _) = self.0.iter().find(|((id, host), since)| {
             let run = view.runs.run(*id);
-            **since + MARK_AFTER <= now && run.is_some_and(|run| needs_mark(run, host, view))
+            **since + MARK_AFTER <= now && run.is_some_and(|run| !Rollouts::is_marked_absent(run, host))
         })?;
         Some(turn.clone())
     }
@@ -105,6 +104,3 @@ impl Absences {
     }
 }
 
-fn needs_mark(run: &Run, host: &NodeName, view: VoterView<'_>) -> bool {
-    view.cluster_state.has_feature(V0_1_5) && !Rollouts::is_marked_absent(run, host)
-}

@@ -6,17 +6,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::frame::{Frame, Header, LeaderHeartbeat};
+use hivemind_core::frame::{Header, LeaderHeartbeat};
 use hivemind_core::ids::{
     BootNonce, ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName,
     Position, ProposalId, PublicKey, SectionKind, Seq,
 };
 use hivemind_core::keys::Signature;
-use hivemind_core::message::{
-    AdmissionMessage, ClusterSnapshot, ConfigsMessage, ControlMessage, EventBatch, EventsMessage,
-    FailureReport, MembershipMessage, Message, ProblemsMessage, ResumeResponse, SnapshotChunk,
-    SnapshotChunkRequest,
-};
+use hivemind_core::message::{AdmissionMessage, ClusterSnapshot, ConfigsMessage, EventBatch, EventsMessage, FailureReport, MembershipMessage, ProblemsMessage, ResumeResponse, SnapshotChunk, SnapshotChunkRequest};
+use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
 use hivemind_core::problem::{Finding, MemberProblem, Problem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{
@@ -24,7 +21,8 @@ use hivemind_core::wire::access::{
     NodePermissions, Right, RolePermissions, SignedEnrollment,
 };
 use hivemind_core::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
-use hivemind_core::wire::command::{Command, Outcome, Proposal, Refusal};
+use hivemind_core::wire::command::{Outcome, Proposal, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent, VotingStatus};
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::{Grant, Grants};
@@ -254,9 +252,9 @@ fn permissions() -> impl Strategy<Value = NodePermissions> {
     })
 }
 
-fn token() -> impl Strategy<Value = Command> {
+fn token() -> impl Strategy<Value = ControlOperation> {
     let token = (key(), label(), permissions(), number(), any::<u32>());
-    token.prop_map(|(id, label, permissions, ttl, uses)| Command::CreateToken {
+    token.prop_map(|(id, label, permissions, ttl, uses)| ControlOperation::CreateToken {
         id,
         label,
         permissions,
@@ -572,61 +570,61 @@ fn proposal_id() -> impl Strategy<Value = ProposalId> {
 
 fn proposal() -> impl Strategy<Value = Proposal> {
     let command = prop_oneof![
-        join().prop_map(Command::Join),
-        (node(), reason()).prop_map(|(node, reason)| Command::Leave { node, reason }),
+        join().prop_map(ControlOperation::Join),
+        (node(), reason()).prop_map(|(node, reason)| ControlOperation::Leave { node, reason }),
         (node(), number(), 0..1_000_000_000_u32).prop_map(|(node, seconds, nanos)| {
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: Duration::new(seconds, nanos),
             }
         }),
-        node().prop_map(|node| Command::FinishRestart { node }),
-        node().prop_map(|node| Command::ExpireRestart { node }),
-        key().prop_map(|key| Command::ReplaceRecoveryKey { key }),
+        node().prop_map(|node| ControlOperation::FinishRestart { node }),
+        node().prop_map(|node| ControlOperation::ExpireRestart { node }),
+        key().prop_map(|key| ControlOperation::ReplaceRecoveryKey { key }),
         (region_name(), any::<u8>())
-            .prop_map(|(name, voters)| Command::CreateRegion { name, voters }),
-        region_name().prop_map(|name| Command::DeleteRegion { name }),
+            .prop_map(|(name, voters)| ControlOperation::CreateRegion { name, voters }),
+        region_name().prop_map(|name| ControlOperation::DeleteRegion { name }),
         (group(), btree_set(node(), 0..4))
-            .prop_map(|(group, voters)| Command::SetRegionVoters { group, voters }),
+            .prop_map(|(group, voters)| ControlOperation::SetRegionVoters { group, voters }),
         (node(), group(), btree_set(node(), 0..4)).prop_map(|(node, group, voters)| {
-            Command::ConfirmRegionVoters {
+            ControlOperation::ConfirmRegionVoters {
                 node,
                 group,
                 voters,
             }
         }),
-        (node(), group()).prop_map(|(node, group)| Command::RecoverRegion { node, group }),
+        (node(), group()).prop_map(|(node, group)| ControlOperation::RecoverRegion { node, group }),
         (node(), number(), addresses()).prop_map(|(node, seq, addresses)| {
-            Command::UpdateAddresses {
+            ControlOperation::UpdateAddresses {
                 node,
                 seq,
                 addresses,
             }
         }),
-        number().prop_map(|floor| Command::AdvanceEpoch {
+        number().prop_map(|floor| ControlOperation::AdvanceEpoch {
             floor: Index(floor)
         }),
         token(),
-        key().prop_map(|id| Command::RevokeToken { id }),
-        enrollment().prop_map(|signed| Command::Enroll(signed.into())),
-        key().prop_map(|key| Command::RevokeEnrollment { key }),
-        (number(), credential()).prop_map(|(id, credential)| Command::CreateCredential {
+        key().prop_map(|id| ControlOperation::RevokeToken { id }),
+        enrollment().prop_map(|signed| ControlOperation::Enroll(signed.into())),
+        key().prop_map(|key| ControlOperation::RevokeEnrollment { key }),
+        (number(), credential()).prop_map(|(id, credential)| ControlOperation::CreateCredential {
             id: CredentialId(id),
             credential
         }),
-        number().prop_map(|id| Command::RevokeCredential {
+        number().prop_map(|id| ControlOperation::RevokeCredential {
             id: CredentialId(id)
         }),
         (number(), option::of(right()), grants()).prop_map(|(id, right, grants)| {
-            Command::ChangeCredential {
+            ControlOperation::ChangeCredential {
                 id: CredentialId(id),
                 right,
                 grants,
             }
         }),
-        feature().prop_map(|feature| Command::EnableFeature { feature }),
+        feature().prop_map(|feature| ControlOperation::EnableFeature { feature }),
         (node(), roles(), any::<bool>(), features()).prop_map(
-            |(node, roles, voter_eligible, features)| Command::UpdateMember {
+            |(node, roles, voter_eligible, features)| ControlOperation::UpdateMember {
                 node,
                 roles,
                 voter_eligible,
@@ -634,25 +632,25 @@ fn proposal() -> impl Strategy<Value = Proposal> {
             }
         ),
         (key(), permissions())
-            .prop_map(|(key, permissions)| Command::SetPermissions { key, permissions }),
+            .prop_map(|(key, permissions)| ControlOperation::SetPermissions { key, permissions }),
         (key(), any::<bool>(), option::of(label())).prop_map(|(key, is_drained, reason)| {
-            Command::SetDrained {
+            ControlOperation::SetDrained {
                 key,
                 is_drained,
                 reason,
             }
         }),
-        Just(Command::AcknowledgeRecovery),
-        any::<bool>().prop_map(|are_on| Command::SwitchGrants { are_on }),
-        number().prop_map(|to| Command::SetClockBack { to: Timestamp(to) }),
-        node().prop_map(|node| Command::AddVoter { node }),
-        node().prop_map(|node| Command::RemoveVoter { node }),
-        option::of(node()).prop_map(|target| Command::TransferLeadership { target }),
+        Just(ControlOperation::AcknowledgeRecovery),
+        any::<bool>().prop_map(|are_on| ControlOperation::SwitchGrants { are_on }),
+        number().prop_map(|to| ControlOperation::SetClockBack { to: Timestamp(to) }),
+        node().prop_map(|node| ControlOperation::AddVoter { node }),
+        node().prop_map(|node| ControlOperation::RemoveVoter { node }),
+        option::of(node()).prop_map(|target| ControlOperation::TransferLeadership { target }),
         (certificate(), next_ca())
-            .prop_map(|(present, next)| Command::AnnounceCa { present, next }),
+            .prop_map(|(present, next)| ControlOperation::AnnounceCa { present, next }),
         (node(), digest256())
-            .prop_map(|(node, authority)| Command::ReportCaKey { node, authority }),
-        any::<bool>().prop_map(|early| Command::RetireCa { early }),
+            .prop_map(|(node, authority)| ControlOperation::ReportCaKey { node, authority }),
+        any::<bool>().prop_map(|early| ControlOperation::RetireCa { early }),
     ];
     (proposal_id(), number(), command).prop_map(|(id, time, command)| Proposal {
         id,
@@ -832,22 +830,22 @@ fn membership() -> impl Strategy<Value = MembershipMessage> {
     ]
 }
 
-fn control() -> impl Strategy<Value = ControlMessage> {
+fn control() -> impl Strategy<Value = ControlGroupMessage> {
     prop_oneof![
-        bytes().prop_map(ControlMessage::Raft),
-        proposal().prop_map(ControlMessage::Forward),
+        bytes().prop_map(ControlGroupMessage::Raft),
+        proposal().prop_map(ControlGroupMessage::Forward),
         (proposal_id(), outcome())
-            .prop_map(|(id, outcome)| ControlMessage::Outcome { id, outcome }),
-        proposal_id().prop_map(|id| ControlMessage::ReadIndex { id }),
+            .prop_map(|(id, outcome)| ControlGroupMessage::Outcome { id, outcome }),
+        proposal_id().prop_map(|id| ControlGroupMessage::ReadIndex { id }),
         (proposal_id(), option::of(number()), number()).prop_map(|(id, index, raft_index)| {
-            ControlMessage::ReadIndexResponse {
+            ControlGroupMessage::ReadIndexResponse {
                 id,
                 index: index.map(Index),
                 raft_index,
             }
         }),
         (bytes(), digest256(), number(), number(), bytes()).prop_map(
-            |(head, digest, total, offset, bytes)| ControlMessage::SnapshotChunk(SnapshotChunk {
+            |(head, digest, total, offset, bytes)| ControlGroupMessage::SnapshotChunk(SnapshotChunk {
                 head,
                 digest,
                 total,
@@ -855,7 +853,7 @@ fn control() -> impl Strategy<Value = ControlMessage> {
                 bytes
             })
         ),
-        (digest256(), number()).prop_map(|(digest, offset)| ControlMessage::SnapshotChunkRequest(
+        (digest256(), number()).prop_map(|(digest, offset)| ControlGroupMessage::SnapshotChunkRequest(
             SnapshotChunkRequest { digest, offset }
         )),
     ]
@@ -968,14 +966,14 @@ pub(crate) fn header() -> impl Strategy<Value = Header> {
 }
 
 /// An arbitrary message of any kind.
-pub(crate) fn message() -> impl Strategy<Value = Message> {
+pub(crate) fn message() -> impl Strategy<Value = NodeMessage> {
     prop_oneof![
-        admission().prop_map(Message::Admission),
-        membership().prop_map(Message::Membership),
-        control().prop_map(Message::Control),
-        events().prop_map(Message::Events),
-        configs().prop_map(Message::Configs),
-        problems().prop_map(Message::Problems),
+        admission().prop_map(NodeMessage::Admission),
+        membership().prop_map(NodeMessage::Membership),
+        control().prop_map(NodeMessage::Control),
+        events().prop_map(NodeMessage::Events),
+        configs().prop_map(NodeMessage::Configs),
+        problems().prop_map(NodeMessage::Problems),
     ]
 }
 
@@ -1000,6 +998,6 @@ fn problems() -> impl Strategy<Value = ProblemsMessage> {
 }
 
 /// An arbitrary frame, with a message of any kind.
-pub(crate) fn frame() -> impl Strategy<Value = Frame> {
-    (header(), message()).prop_map(|(header, message)| Frame { header, message })
+pub(crate) fn frame() -> impl Strategy<Value = NodeFrame> {
+    (header(), message()).prop_map(|(header, message)| NodeFrame { header, message })
 }

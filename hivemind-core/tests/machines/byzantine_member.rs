@@ -4,14 +4,12 @@
 use std::time::Duration;
 
 use hivemind_core::cluster_state::{ClusterState, NeighborhoodLimits};
-use hivemind_core::frame::{Channel, Frame, Header, LeaderHeartbeat};
+use hivemind_core::frame::{Channel, Header, LeaderHeartbeat};
 use hivemind_core::ids::{BootNonce, Digest256, Epoch, Index, NeighborhoodId, NodeId, ProposalId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{MachineInput, Phase};
-use hivemind_core::message::{
-    AdmissionMessage, ClusterSnapshot, ControlMessage, EventsMessage, MembershipMessage, Message,
-    ResumeResponse,
-};
+use hivemind_core::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, ResumeResponse};
+use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -51,7 +49,7 @@ impl Attacker {
             .iter()
             .rfind(|frame| frame.from == "mallory")
             .expect("it sends frames like any member");
-        let header = Frame::decode(&frame.bytes, frame.channel)
+        let header = NodeFrame::decode(&frame.bytes, frame.channel)
             .expect("machines send valid frames")
             .header;
         Attacker { net, header }
@@ -71,14 +69,14 @@ impl Attacker {
     }
 
     /// The attacker sends a message.
-    fn send(&mut self, to: &str, header: Header, message: Message) {
+    fn send(&mut self, to: &str, header: Header, message: NodeMessage) {
         self.send_as("mallory", to, header, message);
     }
 
-    fn send_as(&mut self, from: &str, to: &str, header: Header, message: Message) {
+    fn send_as(&mut self, from: &str, to: &str, header: Header, message: NodeMessage) {
         let peer = self.net.nodes[from].keys.0;
         let source = self.net.nodes[from].address;
-        let bytes = Frame { header, message }.encode();
+        let bytes = NodeFrame { header, message }.encode();
         self.net.handle(
             to,
             MachineInput::Received {
@@ -113,7 +111,7 @@ impl Attacker {
                 self.send(
                     name,
                     header,
-                    Message::Admission(AdmissionMessage::ResumeResponse { node, answer }),
+                    NodeMessage::Admission(AdmissionMessage::ResumeResponse { node, answer }),
                 );
             }
             self.net.run(Duration::from_millis(500));
@@ -188,14 +186,14 @@ fn a_node_whose_voters_are_silent_believes_three_members_that_its_events_were_co
                 .iter()
                 .rfind(|frame| frame.from == name)
                 .expect("every member sends frames");
-            let header = Frame::decode(&frame.bytes, frame.channel)
+            let header = NodeFrame::decode(&frame.bytes, frame.channel)
                 .expect("machines send valid frames")
                 .header;
             cluster.send_as(
                 name,
                 "h1",
                 header,
-                Message::Events(EventsMessage::Compacted {
+                NodeMessage::Events(EventsMessage::Compacted {
                     floor: Index(1_000),
                 }),
             );
@@ -214,7 +212,7 @@ fn one_member_cannot_make_others_drop_their_view_by_a_claim_that_events_were_com
             attacker.send(
                 name,
                 attacker.header,
-                Message::Events(EventsMessage::Compacted {
+                NodeMessage::Events(EventsMessage::Compacted {
                     floor: Index(1_000),
                 }),
             );
@@ -345,7 +343,7 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
         attacker.send(
             "h1",
             header,
-            Message::Admission(AdmissionMessage::ResumeResponse {
+            NodeMessage::Admission(AdmissionMessage::ResumeResponse {
                 node,
                 answer: ResumeResponse::MustResync,
             }),
@@ -353,7 +351,7 @@ fn a_resync_rejects_a_snapshot_without_the_signature_of_a_known_voter() {
         attacker.send(
             "h1",
             header,
-            Message::Events(EventsMessage::Snapshot(Box::new(snapshot.clone()))),
+            NodeMessage::Events(EventsMessage::Snapshot(Box::new(snapshot.clone()))),
         );
         attacker.net.run(Duration::from_millis(500));
         let view = attacker
@@ -409,7 +407,7 @@ fn the_first_seed_cannot_refuse_a_join_alone() {
         attacker.send(
             "h2",
             attacker.header,
-            Message::Admission(refusals[answer % 2].clone()),
+            NodeMessage::Admission(refusals[answer % 2].clone()),
         );
         if answer == 2 {
             // More responses than these would not look like those of an honest member.
@@ -449,7 +447,7 @@ fn one_member_cannot_refuse_a_join_by_repeated_answers() {
             attacker.send(
                 "h2",
                 attacker.header,
-                Message::Admission(AdmissionMessage::Refused {
+                NodeMessage::Admission(AdmissionMessage::Refused {
                     nonce,
                     refusal: Refusal::Revoked,
                 }),
@@ -457,12 +455,12 @@ fn one_member_cannot_refuse_a_join_by_repeated_answers() {
             attacker.send(
                 "h2",
                 attacker.header,
-                Message::Admission(AdmissionMessage::GrantExpired { nonce }),
+                NodeMessage::Admission(AdmissionMessage::GrantExpired { nonce }),
             );
             attacker.send(
                 "h2",
                 attacker.header,
-                Message::Admission(AdmissionMessage::Redirect { voters: Vec::new() }),
+                NodeMessage::Admission(AdmissionMessage::Redirect { voters: Vec::new() }),
             );
         }
     }
@@ -477,11 +475,11 @@ fn one_member_cannot_refuse_a_join_by_repeated_answers() {
 }
 
 fn nonce(captured: &super::network::CapturedFrame) -> Option<u64> {
-    match Frame::decode(&captured.bytes, captured.channel)
+    match NodeFrame::decode(&captured.bytes, captured.channel)
         .ok()?
         .message
     {
-        Message::Admission(AdmissionMessage::Join(join)) => Some(join.request.nonce),
+        NodeMessage::Admission(AdmissionMessage::Join(join)) => Some(join.request.nonce),
         _ => None,
     }
 }
@@ -506,7 +504,7 @@ fn a_forged_leader_heartbeat_has_no_lasting_effect() {
         attacker.send(
             name,
             header,
-            Message::Membership(MembershipMessage::Ping { token: 1 }),
+            NodeMessage::Membership(MembershipMessage::Ping { token: 1 }),
         );
     }
     let bound = attacker.net.settings.control.degraded_after * 2 + Duration::from_secs(4);
@@ -627,7 +625,7 @@ fn one_member_cannot_reply_to_a_removed_voter_in_place_of_the_voters() {
         attacker.send(
             "v3",
             header,
-            Message::Control(ControlMessage::Outcome {
+            NodeMessage::Control(ControlGroupMessage::Outcome {
                 id,
                 outcome: Outcome::Committed { position },
             }),
@@ -635,14 +633,14 @@ fn one_member_cannot_reply_to_a_removed_voter_in_place_of_the_voters() {
         attacker.send(
             "v3",
             header,
-            Message::Control(ControlMessage::ReadIndexResponse {
+            NodeMessage::Control(ControlGroupMessage::ReadIndexResponse {
                 id,
                 index: Some(position.index),
                 raft_index: 0,
             }),
         );
     }
-    attacker.send("v3", header, Message::Events(EventsMessage::Announce));
+    attacker.send("v3", header, NodeMessage::Events(EventsMessage::Announce));
     assert_eq!(
         attacker.net.machine("v3").status().dropped_frames - before,
         200,

@@ -438,7 +438,7 @@ fn the_voters_still_compare_after_damaged_messages_about_an_earlier_round() {
     net.run(seconds(3));
     assert!(net.survey("v2").contains_key(&GLOBAL));
     let mut frames = net.captured.take().unwrap();
-    frames.retain(|frame| frame.released().is_none());
+    frames.retain(|frame| matches!(frame.decoded().message, hivemind_core::NodeMessage::Comparison { .. }));
 
     let mut rng = Rng::new(1);
     for frame in frames.iter().cycle().take(2_000) {

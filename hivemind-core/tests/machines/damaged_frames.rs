@@ -4,17 +4,16 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::frame::{Channel, Frame, Header, VERSION};
+use hivemind_core::frame::{Channel, Header, VERSION};
 use hivemind_core::ids::{BootNonce, Digest256, Index, NodeId, NodeName, Position, ProposalId};
 use hivemind_core::keys::{Keys, Purpose};
 use hivemind_core::machine::{MachineInput, Phase};
-use hivemind_core::message::{
-    AdmissionMessage, ControlMessage, EventsMessage, MembershipMessage, Message, ResumeResponse,
-};
+use hivemind_core::message::{AdmissionMessage, EventsMessage, MembershipMessage, ResumeResponse};
+use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::command::{Command, Outcome, Proposal};
+use hivemind_core::wire::command::{Outcome, Proposal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::{JoinRequest, SignedJoin};
@@ -38,9 +37,9 @@ fn a_damaged_frame_is_an_error_or_a_valid_frame() {
     for round in 0..DECODED {
         let mut bytes = corpus[round % corpus.len()].bytes.to_vec();
         mutate(&mut bytes, &corpus, &mut rng);
-        if let Ok(frame) = Frame::decode(&bytes, Channel::Bulk) {
+        if let Ok(frame) = NodeFrame::decode(&bytes, Channel::Bulk) {
             valid += 1;
-            assert_eq!(Frame::decode(&frame.encode(), Channel::Bulk), Ok(frame));
+            assert_eq!(NodeFrame::decode(&frame.encode(), Channel::Bulk), Ok(frame));
         }
     }
     assert!(valid > DECODED / 50, "{valid}: too few are valid");
@@ -117,7 +116,7 @@ impl Attack {
         let frames = self.net.sent_frames.replace(Vec::new()).unwrap_or_default();
         let headers = frames
             .iter()
-            .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+            .filter_map(|(channel, bytes)| NodeFrame::decode(bytes, *channel).ok())
             .map(|frame| frame.header);
         if let Some(header) = headers.filter(|header| header.from == mallory).last() {
             self.header = header;
@@ -129,7 +128,7 @@ impl Attack {
     fn damaged_frame(&mut self) -> (Channel, Vec<u8>) {
         let frame = &self.corpus[self.rng.below(self.corpus.len() as u64) as usize];
         let channel = frame.channel;
-        let message = Frame::decode(&frame.bytes, channel)
+        let message = NodeFrame::decode(&frame.bytes, channel)
             .expect("the corpus is valid")
             .message;
         let mut bytes = vec![VERSION];
@@ -185,20 +184,20 @@ impl Attack {
             .expect("the test captures frames");
         let frames = frames
             .iter()
-            .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok());
+            .filter_map(|(channel, bytes)| NodeFrame::decode(bytes, *channel).ok());
         frames
             .filter(|frame| {
-                frame.message == Message::Membership(MembershipMessage::Pong { token: 77 })
+                frame.message == NodeMessage::Membership(MembershipMessage::Pong { token: 77 })
             })
             .count()
     }
 
     /// Sends a batch of damaged frames to random targets, except those that `is_excluded`.
-    fn send_batch(&mut self, targets: &[&str], is_excluded: impl Fn(&Frame) -> bool) {
+    fn send_batch(&mut self, targets: &[&str], is_excluded: impl Fn(&NodeFrame) -> bool) {
         for _ in 0..BATCH {
             let to = targets[self.rng.below(targets.len() as u64) as usize];
             let (channel, bytes) = self.damaged_frame();
-            if !Frame::decode(&bytes, channel).is_ok_and(|frame| is_excluded(&frame)) {
+            if !NodeFrame::decode(&bytes, channel).is_ok_and(|frame| is_excluded(&frame)) {
                 self.send(to, channel, bytes);
             }
         }
@@ -210,27 +209,27 @@ impl Attack {
 fn any_header(net: &mut Network) -> Header {
     let mut frames = net.sent_frames.iter().flatten();
     frames
-        .find_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+        .find_map(|(channel, bytes)| NodeFrame::decode(bytes, *channel).ok())
         .expect("members send frames")
         .header
 }
 
 /// Whether the attacker may send this frame, although it has a lasting effect: it ends a membership
 /// or a join.
-fn is_legitimate(frame: &Frame, own: &Header) -> bool {
+fn is_legitimate(frame: &NodeFrame, own: &Header) -> bool {
     let ends_membership = match &frame.message {
-        Message::Admission(
+        NodeMessage::Admission(
             AdmissionMessage::ResumeResponse {
                 answer: ResumeResponse::DuplicateId { .. } | ResumeResponse::NotAMember,
                 ..
             }
             | AdmissionMessage::Refused { .. },
         ) => true,
-        Message::Control(ControlMessage::Forward(proposal)) => {
-            matches!(proposal.command, Command::Leave { node, .. } if node == own.from)
+        NodeMessage::Control(ControlGroupMessage::Forward(proposal)) => {
+            matches!(proposal.command, ControlOperation::Leave { node, .. } if node == own.from)
         }
         // Raft trusts its voters. Another test covers this.
-        Message::Control(ControlMessage::Raft(_)) => true,
+        NodeMessage::Control(ControlGroupMessage::Raft(_)) => true,
         _ => false,
     };
     // A frame of another start would look like a copy of the attacker's disk. The cluster would
@@ -323,11 +322,11 @@ fn a_cluster_works_after_a_member_sent_damaged_frames() {
 fn raft_message(attack: &mut Attack, from: &str, to: &str) -> Vec<u8> {
     let status = attack.net.machine(to).status();
     let rng = &mut attack.rng;
-    let raft_of = |frame: &CorpusFrame| match Frame::decode(&frame.bytes, frame.channel)
+    let raft_of = |frame: &CorpusFrame| match NodeFrame::decode(&frame.bytes, frame.channel)
         .expect("the corpus is valid")
         .message
     {
-        Message::Control(ControlMessage::Raft(bytes)) => {
+        NodeMessage::Control(ControlGroupMessage::Raft(bytes)) => {
             raft::eraftpb::Message::parse_from_bytes(&bytes).ok()
         }
         _ => None,
@@ -391,9 +390,9 @@ fn forged_raft_messages_of_a_voter_cause_no_panic() {
                 boot: BootNonce(u64::MAX),
                 ..attack.header
             };
-            let frame = Frame {
+            let frame = NodeFrame {
                 header,
-                message: Message::Control(ControlMessage::Raft(bytes.into())),
+                message: NodeMessage::Control(ControlGroupMessage::Raft(bytes.into())),
             };
             attack.deliver("v1", to, Channel::Ordered, frame.encode());
             if round % 100 == 0 {
@@ -423,13 +422,13 @@ fn a_member_that_claims_the_highest_index_has_no_effect() {
         chain: Digest256([7; 32]),
     };
     let claims = [
-        Message::Admission(AdmissionMessage::Resume { position }),
-        Message::Events(EventsMessage::Pull { after: position }),
-        Message::Events(EventsMessage::Compacted { floor: index }),
-        Message::Membership(MembershipMessage::Ping { token: u64::MAX }),
+        NodeMessage::Admission(AdmissionMessage::Resume { position }),
+        NodeMessage::Events(EventsMessage::Pull { after: position }),
+        NodeMessage::Events(EventsMessage::Compacted { floor: index }),
+        NodeMessage::Membership(MembershipMessage::Ping { token: u64::MAX }),
     ];
     for message in claims {
-        let bytes = Frame { header, message }.encode().to_vec();
+        let bytes = NodeFrame { header, message }.encode().to_vec();
         for name in MEMBERS {
             attack.send(name, Channel::Ordered, bytes.clone());
         }
@@ -465,7 +464,7 @@ fn a_key_joins_only_once_at_a_time() {
             previous: None,
         };
         let signature = keys.sign(&Purpose::Join.digest(&codec::encode(&request)));
-        let message = Message::Admission(AdmissionMessage::Join(Box::new(SignedJoin {
+        let message = NodeMessage::Admission(AdmissionMessage::Join(Box::new(SignedJoin {
             request,
             signature,
         })));
@@ -478,7 +477,7 @@ fn a_key_joins_only_once_at_a_time() {
             "stranger",
             "c1",
             Channel::Ordered,
-            Frame { header, message }.encode(),
+            NodeFrame { header, message }.encode(),
         );
     }
     attack.net.run(Duration::from_secs(1));
@@ -510,9 +509,9 @@ fn only_voters_report_the_outcome_of_a_proposal() {
     let frames = attack.net.sent_frames.take().expect("it was set above");
     let forwarded = frames
         .iter()
-        .filter_map(|(channel, bytes)| Frame::decode(bytes, *channel).ok())
+        .filter_map(|(channel, bytes)| NodeFrame::decode(bytes, *channel).ok())
         .find_map(|frame| match frame.message {
-            Message::Control(ControlMessage::Forward(proposal)) => Some(proposal.id),
+            NodeMessage::Control(ControlGroupMessage::Forward(proposal)) => Some(proposal.id),
             _ => None,
         });
     let id = forwarded.expect("the host forwards its proposal to a voter");
@@ -522,7 +521,7 @@ fn only_voters_report_the_outcome_of_a_proposal() {
         .status()
         .position
         .expect("a member");
-    let message = Message::Control(ControlMessage::Outcome {
+    let message = NodeMessage::Control(ControlGroupMessage::Outcome {
         id,
         outcome: Outcome::Committed { position },
     });
@@ -530,7 +529,7 @@ fn only_voters_report_the_outcome_of_a_proposal() {
         "mallory",
         "h1",
         Channel::Ordered,
-        Frame {
+        NodeFrame {
             header: attack.header,
             message,
         }
@@ -559,8 +558,8 @@ fn a_node_answers_the_ping_of_a_member_that_it_does_not_know_yet() {
     let new_member = NodeId::new(attack.header.from.generation(), 1000);
     let mut count_pongs = |index| {
         attack.net.sent_frames = Some(Vec::new());
-        let message = Message::Membership(MembershipMessage::Ping { token: 77 });
-        let bytes = Frame {
+        let message = NodeMessage::Membership(MembershipMessage::Ping { token: 77 });
+        let bytes = NodeFrame {
             header: Header {
                 from: new_member,
                 index,
@@ -593,9 +592,9 @@ fn a_node_that_knows_no_other_member_answers_pings() {
     attack.net.run(Duration::from_secs(1));
     assert_eq!(attack.net.phase("h1"), Some(Phase::Resuming));
     attack.net.sent_frames = Some(Vec::new());
-    let bytes = Frame {
+    let bytes = NodeFrame {
         header: attack.header,
-        message: Message::Membership(MembershipMessage::Ping { token: 77 }),
+        message: NodeMessage::Membership(MembershipMessage::Ping { token: 77 }),
     }
     .encode();
     attack.deliver("mallory", "h1", Channel::Datagram, bytes);
@@ -608,8 +607,8 @@ fn a_member_without_an_id_is_recognized_by_its_key() {
     let mut attack = Attack::new(1);
     let mut dropped_frames = |from: &str| {
         let before = attack.net.machine("c1").status().dropped_frames;
-        let message = Message::Membership(MembershipMessage::Pong { token: 77 });
-        let bytes = Frame {
+        let message = NodeMessage::Membership(MembershipMessage::Pong { token: 77 });
+        let bytes = NodeFrame {
             header: Header {
                 from: NodeId::NONE,
                 cluster: None,
@@ -638,11 +637,11 @@ fn a_wrong_clock_of_one_member_does_not_change_the_time_of_commands() {
     let proposal = Proposal {
         id,
         time: Timestamp(u64::MAX),
-        command: Command::AnnounceRestart { node, grace },
+        command: ControlOperation::AnnounceRestart { node, grace },
     };
-    let bytes = Frame {
+    let bytes = NodeFrame {
         header: attack.header,
-        message: Message::Control(ControlMessage::Forward(proposal)),
+        message: NodeMessage::Control(ControlGroupMessage::Forward(proposal)),
     }
     .encode();
     attack.deliver("mallory", "v1", Channel::Ordered, bytes);

@@ -2,7 +2,8 @@
 
 use hivemind_core::cluster_state::Neighborhood;
 use hivemind_core::error::WireError;
-use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, Frame, STREAM_LIMIT, VERSION};
+use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, STREAM_LIMIT, VERSION};
+use hivemind_core::NodeFrame;
 use hivemind_core::ids::Index;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::LogEvent;
@@ -26,8 +27,8 @@ proptest! {
     #[test]
     fn a_decoded_frame_equals_the_encoded_one(frame in arbitrary_messages::frame()) {
         let bytes = frame.encode();
-        prop_assert_eq!(Frame::decode(&bytes, Channel::Datagram).is_ok(), bytes.len() <= DATAGRAM_LIMIT);
-        prop_assert_eq!(Frame::decode(&bytes, Channel::Bulk), Ok(frame));
+        prop_assert_eq!(NodeFrame::decode(&bytes, Channel::Datagram).is_ok(), bytes.len() <= DATAGRAM_LIMIT);
+        prop_assert_eq!(NodeFrame::decode(&bytes, Channel::Bulk), Ok(frame));
     }
 
     #[test]
@@ -40,14 +41,14 @@ proptest! {
         let bytes = frame.encode();
         let end = at.index(bytes.len());
         let expected = if end == 0 { WireError::Empty } else { WireError::Malformed };
-        prop_assert_eq!(Frame::decode(&bytes[..end], Channel::Bulk), Err(expected));
+        prop_assert_eq!(NodeFrame::decode(&bytes[..end], Channel::Bulk), Err(expected));
     }
 
     #[test]
     fn trailing_bytes_are_counted_and_rejected(frame in arbitrary_messages::frame(), more in prop::collection::vec(any::<u8>(), 1..40)) {
         let mut bytes = frame.encode().to_vec();
         bytes.extend(&more);
-        prop_assert_eq!(Frame::decode(&bytes, Channel::Bulk), Err(WireError::Trailing { extra: more.len() }));
+        prop_assert_eq!(NodeFrame::decode(&bytes, Channel::Bulk), Err(WireError::Trailing { extra: more.len() }));
     }
 
     #[test]
@@ -56,8 +57,8 @@ proptest! {
         let mut bytes = frame.encode().to_vec();
         bytes[0] = version;
         let expected = Err(WireError::Version { found: version, supported: VERSION });
-        prop_assert_eq!(Frame::decode(&bytes, Channel::Bulk), expected.clone());
-        prop_assert_eq!(Frame::decode(&bytes[..1], Channel::Bulk), expected);
+        prop_assert_eq!(NodeFrame::decode(&bytes, Channel::Bulk), expected.clone());
+        prop_assert_eq!(NodeFrame::decode(&bytes[..1], Channel::Bulk), expected);
     }
 }
 
@@ -82,14 +83,14 @@ fn a_frame_that_is_too_long_for_its_channel_is_rejected() {
         let limit = limit(channel);
         let oversized = vec![VERSION; limit + 1];
         assert_eq!(
-            Frame::decode(&oversized, channel),
+            NodeFrame::decode(&oversized, channel),
             Err(WireError::TooLarge {
                 length: limit + 1,
                 limit
             })
         );
         assert_ne!(
-            Frame::decode(&oversized[..limit], channel),
+            NodeFrame::decode(&oversized[..limit], channel),
             Err(WireError::TooLarge {
                 length: limit,
                 limit
@@ -101,7 +102,7 @@ fn a_frame_that_is_too_long_for_its_channel_is_rejected() {
 #[test]
 fn an_empty_frame_is_invalid() {
     for channel in CHANNELS {
-        assert_eq!(Frame::decode(&[], channel), Err(WireError::Empty));
+        assert_eq!(NodeFrame::decode(&[], channel), Err(WireError::Empty));
     }
 }
 

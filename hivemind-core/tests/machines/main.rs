@@ -48,7 +48,7 @@ mod recovery;
 mod refused_ships;
 mod region_copies;
 mod regions;
-mod released_requests;
+
 mod removed_voter;
 mod repeated_writes;
 mod restart_announcement;

@@ -1,10 +1,10 @@
 //! Members behind NAT: they get frames only from nodes to which they have sent one recently.
 
 use hivemind_core::context::Report;
-use hivemind_core::frame::Frame;
 use hivemind_core::ids::{NodeId, RequestId};
 use hivemind_core::machine::{MachineInput, Phase, Reply};
-use hivemind_core::message::{GroupOutcome, MembershipMessage, Message};
+use hivemind_core::message::{GroupOutcome, MembershipMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
 use hivemind_core::wire::command::{Outcome, Refusal};
@@ -62,8 +62,8 @@ fn nodes_with_problem(net: &Network, kind: ProblemKind) -> Vec<&str> {
 /// The senders of all captured failure reports that name a member.
 fn reporters(net: &Network) -> Vec<&str> {
     let frames = net.captured.iter().flatten().filter(|captured| {
-        let Some(Frame { message, .. }) = captured.released() else { return false };
-        matches!(message, Message::Membership(MembershipMessage::FailureReport(report)) if report != Default::default())
+        let NodeFrame { message, .. } = captured.decoded();
+        matches!(message, NodeMessage::Membership(MembershipMessage::FailureReport(report)) if report != Default::default())
     });
     frames.map(|captured| captured.from.as_str()).collect()
 }

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::context::Report;
-use hivemind_core::frame::{Channel, Frame};
+use hivemind_core::frame::{Channel};
+use hivemind_core::NodeFrame;
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::{
     ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId,
@@ -89,7 +90,7 @@ pub(crate) struct CapturedFrame {
 }
 
 enum Pending {
-    Frame {
+    NodeFrame {
         from: String,
         to: String,
         channel: Channel,
@@ -908,8 +909,7 @@ impl Network {
 }
 
 impl CapturedFrame {
-    /// `None` if its message is newer than the released type.
-    pub(crate) fn released(&self) -> Option<Frame> {
-        Frame::decode(&self.bytes, self.channel).ok()
+    pub(crate) fn decoded(&self) -> NodeFrame {
+        NodeFrame::decode(&self.bytes, self.channel).expect("machines send valid frames")
     }
 }

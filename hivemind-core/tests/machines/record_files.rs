@@ -409,7 +409,7 @@ fn the_backup_of_the_first_release_contains_the_records() {
         .machine("v1")
         .backup()
         .unwrap()
-        .try_encode_with_files()
+        .encode_with_files()
         .unwrap();
     assert!(
         whole.files().is_empty()

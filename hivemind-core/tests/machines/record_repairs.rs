@@ -254,7 +254,7 @@ fn a_region_goes_on_if_a_command_needs_a_record_that_no_voter_has() {
             net.machine("v1")
                 .backup()
                 .unwrap()
-                .try_encode_with_files()
+                .encode_with_files()
                 .is_ok()
         );
         assert!(give_up(&mut net, 5));

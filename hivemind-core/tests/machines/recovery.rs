@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use hivemind_core::context::Report;
-use hivemind_core::frame::{Frame, Header};
+use hivemind_core::frame::{Header};
 use hivemind_core::ids::{PublicKey, RequestId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{MachineInput, Phase, RecoveryError, Reply};
-use hivemind_core::message::{AdmissionMessage, EventsMessage, Message, ResumeResponse};
+use hivemind_core::message::{AdmissionMessage, EventsMessage, ResumeResponse};
+use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::command::Outcome;
@@ -595,8 +596,8 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
         net.run(Duration::from_micros(100));
         let is_grant = |frame: &CapturedFrame| {
             matches!(
-                decode(frame).message,
-                Message::Admission(AdmissionMessage::Granted { .. })
+                frame.decoded().message,
+                NodeMessage::Admission(AdmissionMessage::Granted { .. })
             )
         };
         if let Some(grant) = net
@@ -604,7 +605,7 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
             .replace(Vec::new())
             .into_iter()
             .flatten()
-            .filter(|frame| frame.released().is_some())
+            
             .find(is_grant)
         {
             return (signed, grant);
@@ -613,9 +614,6 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
     panic!("the join was not granted");
 }
 
-fn decode(frame: &CapturedFrame) -> Frame {
-    Frame::decode(&frame.bytes, frame.channel).expect("machines send valid frames")
-}
 
 #[test]
 fn a_host_that_learns_of_the_new_generation_while_it_stores_its_grant_joins_the_new_one() {
@@ -640,10 +638,10 @@ fn a_host_that_learns_of_the_new_generation_while_it_stores_its_grant_joins_the_
 fn a_lost_voter_has_no_authority_over_a_host_that_follows_the_new_generation() {
     let mut net = cluster();
     let (signed, grant) = recover_and_join_former_generation(&mut net);
-    let Frame {
+    let NodeFrame {
         header,
-        message: Message::Admission(AdmissionMessage::Granted { snapshot, .. }),
-    } = decode(&grant)
+        message: NodeMessage::Admission(AdmissionMessage::Granted { snapshot, .. }),
+    } = grant.decoded()
     else {
         unreachable!()
     };
@@ -659,12 +657,12 @@ fn a_lost_voter_has_no_authority_over_a_host_that_follows_the_new_generation() {
         answer: ResumeResponse::NotAMember,
     };
     for message in [
-        Message::Events(EventsMessage::Snapshot(snapshot)),
-        Message::Admission(not_a_member),
+        NodeMessage::Events(EventsMessage::Snapshot(snapshot)),
+        NodeMessage::Admission(not_a_member),
     ] {
         net.replay(&CapturedFrame {
             to: "h1".into(),
-            bytes: Frame { header, message }.encode(),
+            bytes: NodeFrame { header, message }.encode(),
             ..grant.clone()
         });
         assert_eq!(net.phase("h1"), Some(Phase::Resyncing));

@@ -7,7 +7,7 @@ use hivemind_core::internal::{
 };
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{
-    ClusterBootstrap, CopyInfo, HostCopies, Input, InputAnswer, MachineInput, RecoveryError,
+    ClusterBootstrap, CopyInfo, HostCopies, InputAnswer, MachineInput, RecoveryError,
     RegionRecoveryError, region_outlooks,
 };
 use hivemind_core::regions::{GLOBAL, Region};
@@ -779,38 +779,6 @@ fn a_voter_that_follows_another_recovery_during_its_own_keeps_its_copy_of_global
     }
 }
 
-#[test]
-#[expect(deprecated, reason = "released programs call these methods")]
-fn the_released_methods_of_a_machine_still_recover_a_region() {
-    let mut net = cluster(&HOSTS[..3]);
-    assert!(put(&mut net, "r1", "a"));
-    let survey = net.call("v1", |machine| machine.start_survey());
-    net.run(seconds(1));
-    let surveyed = net
-        .call("v1", |machine| machine.poll_survey(survey))
-        .unwrap();
-    assert_eq!(surveyed.groups, net.survey("v1"));
-
-    kill(&mut net, &["r2", "r3"]);
-    net.run(seconds(20));
-    let command = net
-        .call("r1", |machine| {
-            machine.plan_region_recovery(&eu(), None, &[])
-        })
-        .unwrap();
-    let now = net.wall("r1");
-    net.call("r1", |machine| {
-        machine.handle(
-            Input::Propose {
-                request: RequestId(1),
-                command,
-            },
-            now,
-        )
-    });
-    net.run(seconds(7));
-    assert_eq!(keys(&mut net, "v1").unwrap(), ["a"]);
-}
 
 fn plan_restore(
     net: &mut Network,

@@ -2,21 +2,20 @@
 //! out, because they are frequent; the scripts in the `testdata` of `hivemind-membership` show
 //! them.
 
-use hivemind_core::frame::{Channel, Frame};
+use hivemind_core::frame::{Channel};
 use hivemind_core::machine::{Effect, Reply};
-use hivemind_core::message::{
-    AdmissionMessage, ConfigsMessage, ControlMessage, EventBatch, EventsMessage, MembershipMessage,
-    Message,
-};
+use hivemind_core::message::{AdmissionMessage, ConfigsMessage, EventBatch, EventsMessage, MembershipMessage};
+use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
 use hivemind_core::storage::{RaftWrite, Write};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::HeldConfig;
 use protobuf::Message as _;
 use raft::eraftpb::MessageType;
 
 pub(crate) fn frame(bytes: &[u8], channel: Channel) -> Option<String> {
-    // The scripts show only the messages that the released type knows.
-    let frame = Frame::decode(bytes, channel).ok()?;
+    
+    let frame = NodeFrame::decode(bytes, channel).expect("machines send valid frames");
     let message = message(&frame.message)?;
     Some(format!(
         "({} at {}) {message}",
@@ -24,39 +23,41 @@ pub(crate) fn frame(bytes: &[u8], channel: Channel) -> Option<String> {
     ))
 }
 
-fn message(message: &Message) -> Option<String> {
+fn message(message: &NodeMessage) -> Option<String> {
     Some(match message {
-        Message::Admission(message) => admission(message),
-        Message::Membership(
+        NodeMessage::Admission(message) => admission(message),
+        NodeMessage::Membership(
             MembershipMessage::Swim { .. }
             | MembershipMessage::Ping { .. }
             | MembershipMessage::Pong { .. },
         ) => {
             return None;
         }
-        Message::Membership(MembershipMessage::PeerSample { members, .. }) => {
+        NodeMessage::Membership(MembershipMessage::PeerSample { members, .. }) => {
             format!("peer-sample of {}", members.len())
         }
-        Message::Membership(MembershipMessage::NeighborhoodKeepalive { neighborhood }) => {
+        NodeMessage::Membership(MembershipMessage::NeighborhoodKeepalive { neighborhood }) => {
             format!("keepalive of {neighborhood:?}")
         }
-        Message::Membership(MembershipMessage::FailureReport(report)) => {
+        NodeMessage::Membership(MembershipMessage::FailureReport(report)) => {
             format!(
                 "failure-report: failed {:?}, suspected {:?}",
                 report.failed, report.suspected
             )
         }
-        Message::Membership(MembershipMessage::ProbeRequest { suspect }) => {
+        NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }) => {
             format!("probe of {suspect}")
         }
-        Message::Membership(MembershipMessage::NotFollowing { nodes }) => {
+        NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }) => {
             format!("not-following {nodes:?}")
         }
-        Message::Control(message) => control(message)?,
-        Message::Events(message) => events(message),
-        Message::Configs(message) => configs(message),
-        Message::Problems(_) | Message::Runs(_) => return None,
-        Message::Group { group, .. } => format!("message of group {group}"),
+        NodeMessage::Control(message) => control(message)?,
+        NodeMessage::Events(message) => events(message),
+        NodeMessage::Configs(message) => configs(message),
+        
+        NodeMessage::Group { group, .. } | NodeMessage::Peer { group, .. } | NodeMessage::Request { group, .. } | NodeMessage::Response { group, .. } => format!("message of group {group}"),
+// The scripts are about membership.
+_ => return None,
     })
 }
 
@@ -89,9 +90,9 @@ fn admission(message: &AdmissionMessage) -> String {
     }
 }
 
-fn control(message: &ControlMessage) -> Option<String> {
+fn control(message: &ControlGroupMessage) -> Option<String> {
     Some(match message {
-        ControlMessage::Raft(bytes) => {
+        ControlGroupMessage::Raft(bytes) => {
             let raft = raft::eraftpb::Message::parse_from_bytes(bytes)
                 .expect("machines send valid Raft messages");
             let kind = raft.get_msg_type();
@@ -112,26 +113,26 @@ fn control(message: &ControlMessage) -> Option<String> {
                 raft.term, raft.index
             )
         }
-        ControlMessage::Forward(proposal) => format!("forward {}", command(&proposal.command)),
-        ControlMessage::Outcome { outcome, .. } => outcome_of(outcome),
-        ControlMessage::ReadIndex { .. } => "read-index".into(),
-        ControlMessage::ReadIndexResponse { index, .. } => format!("read-index-response {index:?}"),
-        ControlMessage::SnapshotChunk(chunk) => {
+        ControlGroupMessage::Forward(proposal) => format!("forward {}", command(&proposal.command)),
+        ControlGroupMessage::Outcome { outcome, .. } => outcome_of(outcome),
+        ControlGroupMessage::ReadIndex { .. } => "read-index".into(),
+        ControlGroupMessage::ReadIndexResponse { index, .. } => format!("read-index-response {index:?}"),
+        ControlGroupMessage::SnapshotChunk(chunk) => {
             format!("snapshot-chunk {} of {}", chunk.offset, chunk.total)
         }
-        ControlMessage::SnapshotChunkRequest(request) => {
+        ControlGroupMessage::SnapshotChunkRequest(request) => {
             format!("snapshot-chunk-request {}", request.offset)
         }
-        ControlMessage::Query { .. } | ControlMessage::Answer { .. } => "query".into(),
-        ControlMessage::NotInGroup { raft_index } => format!("not-in-group at {raft_index}"),
+        ControlGroupMessage::Query { .. } | ControlGroupMessage::Answer { .. } => "query".into(),
+        ControlGroupMessage::NotInGroup { raft_index } => format!("not-in-group at {raft_index}"),
     })
 }
 
-fn command(command: &Command) -> String {
+fn command(command: &ControlOperation) -> String {
     match command {
-        Command::Join(join) => format!("join of {}", join.request.name),
-        Command::Enroll(signed) => format!("enrollment of {}", signed.enrollment.name),
-        Command::CreateToken { label, uses, .. } => format!("token {label} for {uses}"),
+        ControlOperation::Join(join) => format!("join of {}", join.request.name),
+        ControlOperation::Enroll(signed) => format!("enrollment of {}", signed.enrollment.name),
+        ControlOperation::CreateToken { label, uses, .. } => format!("token {label} for {uses}"),
         _ => format!("{command:?}"),
     }
 }

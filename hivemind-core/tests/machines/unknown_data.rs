@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::error::UnknownData;
-use hivemind_core::frame::{Channel, Frame};
+use hivemind_core::frame::{Channel};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{HaltReason, MachineInput, Phase};
-use hivemind_core::message::{EventBatch, EventsMessage, Message};
+use hivemind_core::message::{EventBatch, EventsMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, LogEvent, VotingStatus};
@@ -163,9 +164,9 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
     let captured = net.captured.take().expect("it was set above");
     let frame = captured
         .iter()
-        .rfind(|frame| frame.from == "v1" && frame.released().is_some())
+        .rfind(|frame| frame.from == "v1" )
         .expect("it sends frames");
-    let header = Frame::decode(&frame.bytes, frame.channel)
+    let header = NodeFrame::decode(&frame.bytes, frame.channel)
         .expect("machines send valid frames")
         .header;
     let position = net.machine("h1").status().position.expect("a member");
@@ -187,13 +188,13 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
         voter,
         signature,
     };
-    let message = Message::Events(EventsMessage::Push(EventBatch {
+    let message = NodeMessage::Events(EventsMessage::Push(EventBatch {
         events: vec![event],
         checkpoints: vec![checkpoint],
     }));
     let peer = net.nodes["v1"].keys.0;
     let source = net.nodes["v1"].address;
-    let bytes = Frame { header, message }.encode();
+    let bytes = NodeFrame { header, message }.encode();
     net.handle(
         "h1",
         MachineInput::Received {

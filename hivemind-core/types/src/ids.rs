@@ -399,7 +399,6 @@ impl GroupId {
 
     /// The *fixed id* of a state machine. Drivers address it by this id, and its group has it until
     /// the feature `v0-1-3` is enabled.
-    #[doc(hidden)]
     pub fn of_state_machine(name: &str) -> GroupId {
         GroupId(crc32fast::hash(name.as_bytes()) & (Self::STATE_MACHINE_BIT - 1))
             .for_state_machine()
@@ -419,7 +418,6 @@ impl GroupId {
     }
 
     /// Whether this is the [fixed id](GroupId::of_state_machine) of a state machine.
-    #[doc(hidden)]
     pub fn is_fixed_group(self) -> bool {
         self.is_state_machine() && !self.is_created_region()
     }

@@ -1,15 +1,15 @@
 //! What only other crates of hivemind need. It is not offered to applications, and may change with
 //! any version.
 
-use crate::cluster_state::ClusterState;
+
 pub use crate::diagnosis::{
     Diagnosis, ExpectedDuring, FORK_PROBLEM, MAX_EXPLANATIONS, MAX_NAMED_HOSTS, MORE_PROBLEMS,
     Outage, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX,
     Symptom, SymptomReport, host_list, problem_tolerance,
 };
 pub use crate::port_probes::{HostProbes, PortProbes, PortState};
-pub use crate::released::free_space::{decode_room, encode_room};
-pub use crate::released::operations::check_encoding;
+pub use crate::wire::codec::free_space::{decode_room, encode_room};
+pub use crate::wire::codec::operations::check_encoding;
 pub use crate::replication::chunk::Piece;
 pub use crate::replication::content_digest::{Agreement, ContentDigest, Difference, StreamDigest};
 pub use crate::replication::effect_hash::EffectHash;
@@ -54,11 +54,3 @@ pub fn set_revived(view: &mut crate::view::View, members: imbl::OrdSet<crate::id
     view.cluster_state.local.revived = members;
 }
 
-/// A state with only these regions and their hosts, which version 0.1.2 can decode. `None` if a
-/// host is unknown.
-pub fn cluster_outline(
-    state: &ClusterState,
-    regions: Vec<(crate::ids::GroupId, crate::wire::region::RegionInfo)>,
-) -> Option<ClusterState> {
-    state.outline(regions)
-}

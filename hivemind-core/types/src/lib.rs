@@ -13,14 +13,13 @@ pub mod duration_text;
 pub mod error;
 pub mod ids;
 pub mod injected_bug;
-#[doc(hidden)]
 pub mod internal;
 pub mod keys;
 mod port_probes;
 pub mod printable;
 pub mod problem;
 mod quantity_text;
-mod released;
+
 mod replication;
 pub mod rng;
 pub mod role;

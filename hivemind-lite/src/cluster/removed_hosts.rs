@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use tokio::time::sleep;
 
@@ -35,7 +35,7 @@ impl Cluster {
                 if view.member_by_name(name).is_none() && self.is_removed(name) {
                     // If this fails, the next round finds the host again.
                     let _outcome = voter
-                        .propose(Command::Leave {
+                        .propose(ControlOperation::Leave {
                             node: host.member.node,
                             reason: LeaveReason::Requested,
                         })

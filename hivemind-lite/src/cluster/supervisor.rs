@@ -9,7 +9,8 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::InstalledRole;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
 use hivemind_server::{Anonymous, HttpListener, HttpServer, HttpSettings, web_hook_settings};
@@ -426,7 +427,7 @@ impl Supervisor {
         };
         let Membership { id, proposer } = membership;
         match proposer
-            .propose(Command::Leave {
+            .propose(ControlOperation::Leave {
                 node: id,
                 reason: LeaveReason::Requested,
             })

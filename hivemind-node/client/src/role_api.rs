@@ -10,7 +10,8 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::grants::{Grants, Right};
 use hivemind_types::wire::site::HostDatacenter;
 use http::request::Parts;
@@ -115,7 +116,7 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     fn services(&self) -> Option<Arc<ServiceRegistry>>;
 
     /// Proposes a change of the cluster.
-    fn propose(&self, command: Command) -> BoxFuture<'_, Outcome>;
+    fn propose(&self, command: ControlOperation) -> BoxFuture<'_, Outcome>;
 
     /// A client of a region, with the permissions of the node.
     fn region(&self, name: &str) -> RegionClient;

@@ -12,7 +12,8 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
 
@@ -98,7 +99,7 @@ impl ApiNode for NodeHandle {
         self.role_handle()
     }
 
-    fn propose(&self, command: Command) -> BoxFuture<'_, Outcome> {
+    fn propose(&self, command: ControlOperation) -> BoxFuture<'_, Outcome> {
         Box::pin(self.propose(command))
     }
 

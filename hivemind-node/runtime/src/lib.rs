@@ -27,7 +27,7 @@ mod event_queue;
 mod feed;
 mod group_calls;
 mod handle;
-mod legacy;
+mod migrated_folder;
 pub mod measurements;
 mod node;
 pub mod outbox;

@@ -9,7 +9,7 @@ mod data_folder;
 mod disk_budget;
 mod error;
 mod identity_file;
-pub mod legacy;
+pub mod migrate;
 mod newer_data;
 mod own_config_file;
 mod raft_folders;
@@ -56,7 +56,6 @@ use snapshot_files::LogOwner;
 
 /// What only other crates of hivemind need. It is not offered to applications, and may change with
 /// any version.
-#[doc(hidden)]
 pub mod internal {
     pub use crate::data_folder::start_reserve::keep_start_reserve;
     pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
@@ -83,7 +82,7 @@ pub fn read_identity(dir: &Path) -> Result<Option<(Option<Identity>, NodeKey)>, 
     if !data_folder::has_format(dir)? {
         return Ok(None);
     }
-    crate::legacy::read_identity(dir)
+    crate::migrate::read_identity(dir)
         .map_or_else(|| IdentityFile::read_identity(dir), |old| Ok(Some(old)))
 }
 
@@ -202,7 +201,6 @@ impl Storage {
     }
 
     /// The checks of the Raft logs. Not offered to applications.
-    #[doc(hidden)]
     pub fn log_checks(&self) -> Vec<internal::LogScrubber> {
         match &self.backend {
             Backend::Disk(disk) => vec![
@@ -288,7 +286,7 @@ impl Disk {
         let folder = Arc::new(DataFolder::open(dir)?);
         let budget = DiskBudget::of(dir);
         data_folder::start_reserve::free_up_space(dir, &budget);
-        crate::legacy::convert_data_folder(dir)?;
+        crate::migrate::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
         let (own, config) = OwnConfigFile::open(&folder)?;
         let owner = identity.identity().and_then(log_owner);

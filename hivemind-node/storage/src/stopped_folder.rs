@@ -18,7 +18,7 @@ use crate::identity_file::IdentityFile;
 use crate::newer_data;
 use crate::raft_log::salvage;
 use crate::snapshot_files::{self, LogOwner, SnapshotFiles, SnapshotId};
-use crate::{legacy, record_files, slot_files};
+use crate::{migrate, record_files, slot_files};
 
 /// Why a directory cannot be read at all.
 #[derive(Debug, Error)]
@@ -88,7 +88,7 @@ impl StoppedFolder {
 
     /// Whether it is of version 96024b3.
     pub fn needs_conversion(&self) -> bool {
-        legacy::read_identity(&self.path).is_some()
+        migrate::read_identity(&self.path).is_some()
     }
 
     /// Continues with a converted copy in an empty directory.
@@ -98,7 +98,7 @@ impl StoppedFolder {
     pub fn convert_into(&mut self, copy: &Path) -> Result<(), OpenError> {
         copy_content(&self.path, copy).map_err(|error| OpenError::io(copy, error))?;
         copy.clone_into(&mut self.path);
-        legacy::convert_data_folder(copy)
+        migrate::convert_data_folder(copy)
     }
 
     /// Fills the fields.

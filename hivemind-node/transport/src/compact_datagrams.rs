@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 
 use bytes::{Buf as _, Bytes};
 
-/// Both sides use this form if both hellos list this feature.
+/// Version 0.1.5 uses this form only if the hello lists this feature.
 pub(super) const FEATURE: &str = "compact-datagrams";
 
 /// Only this many bytes at the start of a frame serve as a base.

@@ -18,9 +18,8 @@ use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use super::acknowledgements::{extended_timeout, round_trip};
 use super::answer_check::AnswerCheck;
 use super::bulk::send_bulk;
-use super::compact_datagrams;
 use super::connection_table::{LastActivity, PeerConnection};
-use super::frame_header::{self, FrameHeaders};
+use super::frame_header::FrameHeaders;
 use super::framing::{FrameError, read_bulk, read_ordered, write_ordered};
 use super::gap_check::GapCheck;
 use super::hello::{Hello, HelloError, WireVersions};
@@ -134,9 +133,17 @@ pub(super) async fn exchange_hellos(
                 }
                 HelloError::Lost => interrupted_handshake(&connection, own_hello.wire),
             })?;
-        Ok((stream, hello))
-    };
-    let (send, (receive, hello)) = tokio::try_join!(send, receive)?;
+        if hello.is_outdated() {
+    return Err(refuse_outdated(&connection));
+}
+Ok((stream, hello)) };
+    // An outdated peer logs the reason of a refusal only while it waits for the hello.
+let (send, (receive, hello)) = if connection.side().is_server() {
+    let received = receive.await?;
+    (send.await?, received)
+} else {
+    tokio::try_join!(send, receive)?
+};
     let Hello {
         instance,
         wire,
@@ -157,6 +164,14 @@ pub(super) async fn exchange_hellos(
         send,
         receive,
     })
+}
+
+/// With a higher wire version as the reason, each release logs that it needs an upgrade.
+fn refuse_outdated(connection: &Connection) -> ConnectionRefusal {
+    let address = connection.remote_address();
+    tracing::warn!(%address, "the peer is older than version 0.1.5, and cannot connect; stop it, install this version on it, and start it again");
+    CloseCode::OtherVersion.close_with(connection, &[WireVersions::OWN.newest + 1; 2]);
+    ConnectionRefusal::OtherVersion
 }
 
 fn log_version_mismatch(connection: &Connection, own: WireVersions, peer: WireVersions) {
@@ -229,9 +244,6 @@ pub(super) fn start_connection(
         send,
         receive,
     } = established;
-    let is_offered = |name| features.iter().any(|feature| feature.as_str() == name);
-    let has_compact_datagrams = is_offered(compact_datagrams::FEATURE);
-    let has_numbered_frames = is_offered(frame_header::FEATURE);
     shared
         .new_peers
         .lock()
@@ -249,8 +261,7 @@ pub(super) fn start_connection(
         superseded: Default::default(),
         last_activity: LastActivity::now(),
         last_received: LastActivity::now(),
-        compact_datagrams: has_compact_datagrams.then(Mutex::default),
-        has_numbered_frames,
+        compact_datagrams: Mutex::default(),
         meter: LinkMeter::default(),
         answers: Mutex::new(AnswerCheck::new()),
         gaps: Mutex::new(GapCheck::new()),
@@ -399,7 +410,7 @@ async fn receive_ordered(
     connection: &PeerConnection,
     stream: &mut RecvStream,
 ) -> ConnectionEnd {
-    let mut headers = FrameHeaders::new(connection.has_numbered_frames);
+    let mut headers = FrameHeaders::new();
     loop {
         let read = read_ordered(stream, &mut headers, &connection.meter)
             .await
@@ -436,7 +447,7 @@ async fn send_ordered(
     stream: &mut SendStream,
     frames_to_send: &mut FrameReceiver,
 ) -> ConnectionEnd {
-    let mut headers = FrameHeaders::new(connection.has_numbered_frames);
+    let mut headers = FrameHeaders::new();
     while let Some(frames) = frames_to_send.receive_batch(WRITE_BATCH).await {
         let bytes = frames.iter().map(Bytes::len).sum();
         connection.meter.on_ordered_write(bytes);

@@ -52,9 +52,7 @@ pub(super) struct PeerConnection {
     pub(super) superseded: Notify,
     pub(super) last_activity: LastActivity,
     pub(super) last_received: LastActivity,
-    /// `None` if the peer does not support them.
-    pub(super) compact_datagrams: Option<Mutex<CompactDatagrams>>,
-    pub(super) has_numbered_frames: bool,
+pub(super) compact_datagrams: Mutex<CompactDatagrams>,
     pub(super) meter: LinkMeter,
     pub(super) answers: Mutex<AnswerCheck>,
     pub(super) gaps: Mutex<GapCheck>,
@@ -92,10 +90,7 @@ impl LastActivity {
 
 impl PeerConnection {
     pub(super) fn encode_datagram(&self, frame: &Bytes) -> Bytes {
-        let Some(compact) = &self.compact_datagrams else {
-            return frame.clone();
-        };
-        compact
+        self.compact_datagrams
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .encode(frame)
@@ -103,10 +98,7 @@ impl PeerConnection {
 
     /// `None`: the datagram counts as lost.
     pub(super) fn decode_datagram(&self, datagram: Bytes) -> Option<Bytes> {
-        let Some(compact) = &self.compact_datagrams else {
-            return Some(datagram);
-        };
-        compact
+        self.compact_datagrams
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .decode(&datagram)

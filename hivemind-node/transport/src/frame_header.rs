@@ -1,7 +1,7 @@
 //! The header of a frame on the ordered stream.
 //!
 //! ```text
-//! 1 byte    the number of the frame, from 128 to 255 and then from 128 again; 0 without the feature
+//! 1 byte    the number of the frame, from 128 to 255 and then from 128 again
 //! 3 bytes   the length of the frame, big-endian
 //! ```
 //!
@@ -12,7 +12,7 @@
 
 use hivemind_core::frame::STREAM_LIMIT;
 
-/// Both sides number their frames if both hellos list this feature.
+/// Version 0.1.5 numbers its frames only if the hello lists this feature.
 pub(super) const FEATURE: &str = "numbered-frames";
 
 pub(super) const HEADER_BYTES: usize = 4;
@@ -24,14 +24,13 @@ const _: () = assert!(STREAM_LIMIT < 1 << 24, "a length must fit in three bytes"
 /// Encodes or decodes the headers of one direction, in their order.
 #[derive(Debug)]
 pub(super) struct FrameHeaders {
-    /// `None` without the feature.
-    next_number: Option<u8>,
+next_number: u8,
 }
 
 impl FrameHeaders {
-    pub(super) fn new(is_numbered: bool) -> Self {
+    pub(super) fn new() -> Self {
         FrameHeaders {
-            next_number: is_numbered.then_some(FIRST_NUMBER),
+            next_number: FIRST_NUMBER,
         }
     }
 
@@ -54,11 +53,9 @@ impl FrameHeaders {
     }
 
     fn take_number(&mut self) -> u8 {
-        let Some(number) = self.next_number else {
-            return 0;
-        };
-        self.next_number = Some(number.checked_add(1).unwrap_or(FIRST_NUMBER));
-        number
+        let number = self.next_number;
+self.next_number = number.checked_add(1).unwrap_or(FIRST_NUMBER);
+number
     }
 }
 
@@ -67,22 +64,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn without_the_feature_a_header_is_the_released_length() {
-        let mut headers = FrameHeaders::new(false);
-        for length in [1, 300, STREAM_LIMIT] {
-            let released = (length as u32).to_be_bytes();
-            assert_eq!(headers.encode(length), released);
-            assert_eq!(headers.decode(released), Some(length));
-        }
-        for length in [0, STREAM_LIMIT as u32 + 1, (1 << 24) + 1] {
-            assert_eq!(headers.decode(length.to_be_bytes()), None);
+    fn a_length_outside_the_limits_is_no_header() {
+        for length in [0, STREAM_LIMIT as u32 + 1] {
+            let [_, high, middle, low] = length.to_be_bytes();
+            assert_eq!(FrameHeaders::new().decode([FIRST_NUMBER, high, middle, low]), None);
         }
     }
 
     #[test]
     fn the_numbers_of_both_sides_wrap_alike() {
-        let mut sender = FrameHeaders::new(true);
-        let mut receiver = FrameHeaders::new(true);
+        let mut sender = FrameHeaders::new();
+        let mut receiver = FrameHeaders::new();
         for length in 1..1_000 {
             let header = sender.encode(length);
             assert_eq!(usize::from(header[0]), 128 + (length - 1) % 128);
@@ -92,14 +84,14 @@ mod tests {
 
     #[test]
     fn a_reader_that_has_missed_bytes_finds_no_header() {
-        let mut sender = FrameHeaders::new(true);
+        let mut sender = FrameHeaders::new();
         let mut stream = Vec::new();
         for _ in 0..5 {
             stream.extend(sender.encode(8));
             stream.extend([0, 0, 0, 9, 0, 1, 0, 0]);
         }
         for (missed, bytes) in stream.windows(HEADER_BYTES).enumerate() {
-            let length = FrameHeaders::new(true).decode(bytes.try_into().unwrap());
+            let length = FrameHeaders::new().decode(bytes.try_into().unwrap());
             assert_eq!(length.is_some(), missed == 0, "after {missed} bytes");
         }
     }

@@ -18,6 +18,8 @@ use quinn::{ReadExactError, RecvStream};
 
 use super::{compact_datagrams, frame_header};
 
+/// Each version from 0.1.5 on lists this feature.
+const OLDEST_PEER: &str = hivemind_core::wire::feature::V0_1_5;
 const MAX_FEATURES_LENGTH: usize = 4096;
 const HEADER_LENGTH: usize = 12;
 
@@ -85,8 +87,7 @@ impl Hello {
         wire: WireVersions,
         mut features: BTreeSet<FeatureName>,
     ) -> Self {
-        for name in [compact_datagrams::FEATURE, frame_header::FEATURE] {
-            features.insert(FeatureName::new(name).expect("the constant is valid"));
+        for name in [compact_datagrams::FEATURE, frame_header::FEATURE, OLDEST_PEER] { features.insert(FeatureName::known(name));
         }
         Hello {
             instance,
@@ -95,10 +96,13 @@ impl Hello {
         }
     }
 
-    pub(super) fn encode(&self) -> Vec<u8> {
+    /// Whether its sender is older than 0.1.5. This is the gate's side in the transport.
+pub(super) fn is_outdated(&self) -> bool { !self.features.iter().any(|feature| feature.as_str() == OLDEST_PEER) }
+
+pub(super) fn encode(&self) -> Vec<u8> {
         let names: Vec<&str> = self.features.iter().map(FeatureName::as_str).collect();
         let list = names.join(",");
-        let length = u16::try_from(list.len()).expect("at most 66 names of 32 octets");
+        let length = u16::try_from(list.len()).expect("at most 67 names of 32 octets");
         let mut bytes = self.instance.to_be_bytes().to_vec();
         bytes.extend([self.wire.oldest, self.wire.newest]);
         bytes.extend(length.to_be_bytes());

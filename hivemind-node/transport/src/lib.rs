@@ -354,7 +354,6 @@ impl Transport {
     /// seed without a known key. Failing dials across such a link are limited.
     ///
     /// Only the first call has an effect. The function must not call this transport.
-    #[doc(hidden)]
     pub fn set_ship_links(
         &self,
         ship_towards: impl Fn(Option<&PublicKey>) -> Option<String> + Send + Sync + 'static,
@@ -366,7 +365,6 @@ impl Transport {
     }
 
     /// The bytes of this node's connections across the link of each ship, since the start.
-    #[doc(hidden)]
     pub fn ship_bytes(&self) -> BTreeMap<String, LinkBytes> {
         self.shared.ship_links.totals()
     }

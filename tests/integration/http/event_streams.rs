@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::view::View;
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::http::model::{
     ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, LoggedEvent, Member, ServiceInstance,
@@ -197,7 +197,7 @@ async fn a_config_stream_sends_all_configs_and_then_changes() {
         "{second:?}"
     );
 
-    let command = hivemind_core::wire::command::Command::Leave {
+    let command = hivemind_core::wire::control_operation::ControlOperation::Leave {
         node: web1.handle().status().machine.node,
         reason: hivemind_core::wire::event::LeaveReason::Requested,
     };
@@ -393,7 +393,7 @@ async fn a_stream_ends_when_its_credential_is_revoked() {
     cluster
         .voter
         .handle()
-        .propose(Command::RevokeCredential {
+        .propose(ControlOperation::RevokeCredential {
             id: CredentialId(1),
         })
         .await;

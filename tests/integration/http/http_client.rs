@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, HttpClient, HttpSettings as ClientSettings,
     NewRecord, RegionAnswer, RegionClient, RegionCommand, RegionError, RegionQuery, Revision,
@@ -379,7 +379,7 @@ async fn each_request_of_a_connection_has_its_own_credential_and_region() {
     cluster
         .voter
         .handle()
-        .propose(Command::RevokeCredential {
+        .propose(ControlOperation::RevokeCredential {
             id: CredentialId(2),
         })
         .await;

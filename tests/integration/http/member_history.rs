@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_node::http::model::{
     ApiErrorKind, Event, HistoryEntryKind, LeaveReason, MemberHistory,
 };
@@ -45,11 +46,11 @@ async fn the_history_of_a_former_member_is_found_by_name_and_id() {
     let host = cluster.host("web1", 80).await;
     let node = host.handle().status().machine.node;
     for command in [
-        Command::AnnounceRestart {
+        ControlOperation::AnnounceRestart {
             node,
             grace: Duration::from_secs(9),
         },
-        Command::FinishRestart { node },
+        ControlOperation::FinishRestart { node },
     ] {
         let outcome = within(
             "the command is committed",

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use hivemind_basic_roles::observer::Observer;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_node::http::model::{Event, EventPage, HistoryEntryKind, MemberHistory};
 use hivemind_node::http::{HttpListener, HttpServer};
 use hivemind_node::{Node, NodeBuilder};
@@ -39,7 +40,7 @@ fn serve(node: &Node) -> HttpServer {
         .serve(node.handle().clone())
 }
 
-async fn commit(voter: &Node, command: Command) {
+async fn commit(voter: &Node, command: ControlOperation) {
     let outcome = within("the command is committed", voter.handle().propose(command)).await;
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
@@ -113,17 +114,17 @@ async fn event_and_member_histories_survive_restarts() {
     for round in 0..40 {
         commit(
             &voter,
-            Command::AnnounceRestart {
+            ControlOperation::AnnounceRestart {
                 node,
                 grace: std::time::Duration::from_secs(9),
             },
         )
         .await;
-        commit(&voter, Command::FinishRestart { node }).await;
+        commit(&voter, ControlOperation::FinishRestart { node }).await;
         if round == 20 {
             commit(
                 &voter,
-                Command::AdvanceEpoch {
+                ControlOperation::AdvanceEpoch {
                     floor: hivemind_core::ids::Index(4),
                 },
             )

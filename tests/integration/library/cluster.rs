@@ -10,7 +10,8 @@ use hivemind_core::ids::{ClusterId, PublicKey, SectionKind, Seq};
 use hivemind_core::machine::{HaltReason, PublishError};
 use hivemind_core::role::{Apply, Role, RoleEvent, RoleRequests, RoleSpec};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::{FeedItem, Node, NodeBuilder, NodePublishError, NodeStartError, StopReason};
@@ -322,7 +323,7 @@ async fn a_node_that_proposes_its_own_removal_stops_as_left() {
     let node = host.handle().view().unwrap().node;
     let outcome = host
         .handle()
-        .propose(Command::Leave {
+        .propose(ControlOperation::Leave {
             node,
             reason: LeaveReason::Requested,
         })

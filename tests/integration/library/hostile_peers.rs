@@ -128,6 +128,34 @@ fn client(identity: Option<&NodeIdentity>, alpn: &[u8]) -> ClientConfig {
     ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap()))
 }
 
+/// The id of a transport, the wire versions 1 to 1, and a feature.
+fn hello(feature: &str) -> Vec<u8> {
+    let head = [0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 0, feature.len() as u8];
+    [&head, feature.as_bytes()].concat()
+}
+
+/// The header of the first frame on the ordered stream.
+fn first_header(length: u32) -> [u8; 4] {
+    (length | (128 << 24)).to_be_bytes()
+}
+
+#[tokio::test]
+async fn a_peer_older_than_0_1_5_is_told_to_upgrade_before_it_gets_a_hello() {
+    let mut victim = victim();
+    let endpoint = attacker(Some(&issue(&victim.ca)), b"hivemind/1");
+    let connecting = endpoint.connect(victim.transport.local_addr(), "hivemind");
+    let connection = connecting.unwrap().await.unwrap();
+    let mut ordered = connection.open_uni().await.unwrap();
+    ordered.write_all(&hello("v0-1-4")).await.unwrap();
+
+    let Err(quinn::ConnectionError::ApplicationClosed(close)) = connection.accept_uni().await else {
+        panic!("the node sends its hello")
+    };
+    // The code and the reason make each release log "upgrade this node".
+    assert_eq!((close.error_code.into_inner(), &close.reason[..]), (6, &[2, 2][..]));
+    victim.assert_still_serves().await;
+}
+
 /// Connects with a valid certificate and a valid hello message.
 async fn malicious_member(victim: &Victim) -> (Endpoint, Connection, SendStream, RecvStream) {
     let endpoint = attacker(Some(&issue(&victim.ca)), b"hivemind/1");
@@ -137,12 +165,8 @@ async fn malicious_member(victim: &Victim) -> (Endpoint, Connection, SendStream,
         .await
         .unwrap();
     let mut ordered = connection.open_uni().await.unwrap();
-    // Hello message: transport id, wire versions 1 to 1, no features.
-    ordered
-        .write_all(&[0, 0, 0, 0, 0, 0, 0, 1, 1, 1, 0, 0])
-        .await
-        .unwrap();
-    let mut theirs = connection.accept_uni().await.unwrap();
+    ordered.write_all(&hello("v0-1-5")).await.unwrap();
+let mut theirs = connection.accept_uni().await.unwrap();
     theirs.read_exact(&mut [0; 12]).await.unwrap();
     (endpoint, connection, ordered, theirs)
 }
@@ -222,7 +246,7 @@ async fn an_invalid_frame_length_closes_the_connection() {
     let mut victim = victim();
     for length in [0, STREAM_LIMIT as u32 + 1, u32::MAX] {
         let (_endpoint, connection, mut ordered, _theirs) = malicious_member(&victim).await;
-        ordered.write_all(&length.to_be_bytes()).await.unwrap();
+        ordered.write_all(&first_header(length)).await.unwrap();
         wait_until_closed(&connection).await;
     }
     victim.wait_for_refusal(ConnectionRefusal::Malformed).await;
@@ -233,7 +257,7 @@ async fn an_invalid_frame_length_closes_the_connection() {
 async fn a_truncated_frame_closes_the_connection() {
     let mut victim = victim();
     let (_endpoint, connection, mut ordered, _theirs) = malicious_member(&victim).await;
-    ordered.write_all(&100u32.to_be_bytes()).await.unwrap();
+    ordered.write_all(&first_header(100)).await.unwrap();
     ordered.write_all(&[1; 50]).await.unwrap();
     ordered.finish().unwrap();
     wait_until_closed(&connection).await;
@@ -273,7 +297,7 @@ async fn stalled_streams_close_the_connection() {
 async fn a_peer_that_does_not_read_uses_bounded_memory() {
     let mut victim = victim();
     let (_endpoint, connection, mut ordered, _theirs) = malicious_member(&victim).await;
-    ordered.write_all(&5u32.to_be_bytes()).await.unwrap();
+    ordered.write_all(&first_header(5)).await.unwrap();
     ordered.write_all(b"hello").await.unwrap();
     let Some(TransportEvent::Frame { peer, .. }) = victim.incoming.recv().await else {
         panic!("no frame")

@@ -8,7 +8,8 @@ use std::time::Duration;
 use hivemind_client::later::LaterCommand;
 use hivemind_client::{Answered, BoxFuture, Changed, NodeAccess, NodeSide as _};
 use hivemind_core::wire::access::{Label, PresentedSecret};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_node::Timing;
 use hivemind_node::client::{
@@ -42,7 +43,7 @@ async fn cluster_with_region(nodes: u16, members: &'static [&'static str]) -> Te
     let cluster = options.start().await.unwrap();
     propose(
         &cluster,
-        Command::CreateRegion {
+        ControlOperation::CreateRegion {
             name: eu(),
             voters: 3,
         },
@@ -55,7 +56,7 @@ fn eu() -> RegionName {
     RegionName::new("eu").unwrap()
 }
 
-async fn propose(cluster: &TestCluster, command: Command) {
+async fn propose(cluster: &TestCluster, command: ControlOperation) {
     let outcome = within("a command", cluster.node("node1").unwrap().propose(command)).await;
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
@@ -176,7 +177,7 @@ async fn a_region_survives_the_loss_of_a_voter_and_a_restart_of_all_nodes() {
     .await;
     assert_eq!(body(&cluster, "node1").await.as_deref(), Some("red"));
 
-    propose(&cluster, Command::DeleteRegion { name: eu() }).await;
+    propose(&cluster, ControlOperation::DeleteRegion { name: eu() }).await;
     let is_deleted = |views: &Views| {
         views
             .values()
@@ -195,7 +196,7 @@ async fn a_region_survives_the_loss_of_a_voter_and_a_restart_of_all_nodes() {
     );
     propose(
         &cluster,
-        Command::CreateRegion {
+        ControlOperation::CreateRegion {
             name: eu(),
             voters: 3,
         },

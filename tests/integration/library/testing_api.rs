@@ -10,7 +10,8 @@ use hivemind_core::machine::HaltReason;
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::testing::{TestCluster, TestClusterError, TestClusterOptions, Views};
@@ -200,7 +201,7 @@ async fn an_enabled_feature_stops_a_node_without_it() {
     let outcome = cluster
         .node("node1")
         .unwrap()
-        .propose(Command::EnableFeature { feature: x.clone() })
+        .propose(ControlOperation::EnableFeature { feature: x.clone() })
         .await;
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     cluster

@@ -7,10 +7,11 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
-use hivemind_core::frame::{Channel, Frame, Header};
+use hivemind_core::frame::{Channel, Header};
 use hivemind_core::ids::{NodeId, Seq};
 use hivemind_core::keys::Keys;
-use hivemind_core::message::{ConfigsMessage, EventBatch, EventsMessage, Message};
+use hivemind_core::message::{ConfigsMessage, EventBatch, EventsMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent};
 use hivemind_core::wire::host_config::{HeldConfig, SignedConfig};
@@ -51,7 +52,7 @@ impl ByzantineMember {
 
     /// Returns what is sent instead of a genuine frame of the owner of `keys`.
     pub fn tamper(&mut self, keys: &SimKeys, channel: Channel, bytes: Bytes) -> TamperedFrames {
-        let Ok(mut frame) = Frame::decode(&bytes, channel) else {
+        let Ok(mut frame) = NodeFrame::decode(&bytes, channel) else {
             return TamperedFrames {
                 frames: vec![bytes],
                 forged_count: 0,
@@ -82,24 +83,14 @@ impl ByzantineMember {
         // send it either.
         result
             .frames
-            .retain(|frame| Frame::decode(frame, channel).is_ok());
+            .retain(|frame| NodeFrame::decode(frame, channel).is_ok());
         result
     }
 
     /// Returns an earlier frame with events or configs to send again, and keeps this one for later.
-    fn replay(&mut self, channel: Channel, frame: &Frame) -> Option<Bytes> {
-        match frame.message {
-            Message::Events(_) | Message::Configs(_) => {}
-            Message::Admission(_)
-            | Message::Membership(_)
-            | Message::Control(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => {
-                return None;
-            }
-        }
-        let candidates: Vec<Bytes> = self
+    fn replay(&mut self, channel: Channel, frame: &NodeFrame) -> Option<Bytes> {
+        if !matches!(frame.message, NodeMessage::Events(_) | NodeMessage::Configs(_)) { return None; }
+let candidates: Vec<Bytes> = self
             .sent
             .iter()
             .filter(|(sent_on, _)| *sent_on == channel)
@@ -115,45 +106,21 @@ impl ByzantineMember {
         self.rng.sample(&candidates, 1).pop()
     }
 
-    fn alter_message(&mut self, keys: &SimKeys, header: &Header, message: &mut Message) -> bool {
+    fn alter_message(&mut self, keys: &SimKeys, header: &Header, message: &mut NodeMessage) -> bool {
         match message {
-            Message::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) => {
+            NodeMessage::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) => {
                 self.alter_events(keys, header, batch)
             }
-            Message::Configs(ConfigsMessage::Offer { entry, root: _ }) => {
+            NodeMessage::Configs(ConfigsMessage::Offer { entry, root: _ }) => {
                 self.forge_config(keys, header.from, entry)
             }
-            Message::Configs(ConfigsMessage::Batch { configs, .. }) => {
+            NodeMessage::Configs(ConfigsMessage::Batch { configs, .. }) => {
                 let index = self.rng.below(configs.len() as u64) as usize;
                 configs
                     .get_mut(index)
                     .is_some_and(|held| self.forge_config(keys, header.from, held))
             }
-            Message::Events(
-                EventsMessage::Announce
-                | EventsMessage::TryAnotherPeer
-                | EventsMessage::Pull { .. }
-                | EventsMessage::Compacted { .. }
-                | EventsMessage::ResyncRequest
-                | EventsMessage::Snapshot(_),
-            )
-            | Message::Configs(
-                ConfigsMessage::Advertise { .. }
-                | ConfigsMessage::Stored { .. }
-                | ConfigsMessage::Compare { .. }
-                | ConfigsMessage::InSync { .. }
-                | ConfigsMessage::Busy
-                | ConfigsMessage::LeafHashes { .. }
-                | ConfigsMessage::Versions { .. }
-                | ConfigsMessage::Fetch { .. }
-                | ConfigsMessage::SeqRequest,
-            )
-            | Message::Admission(_)
-            | Message::Membership(_)
-            | Message::Control(_)
-            | Message::Problems(_)
-            | Message::Runs(_)
-            | Message::Group { .. } => false,
+            _ => false,
         }
     }
 
@@ -272,8 +239,8 @@ mod tests {
         }
     }
 
-    fn frame(message: Message) -> Bytes {
-        Frame {
+    fn frame(message: NodeMessage) -> Bytes {
+        NodeFrame {
             header: header(),
             message,
         }
@@ -306,7 +273,7 @@ mod tests {
             voter: NodeId::new(1, 1),
             signature,
         };
-        frame(Message::Events(EventsMessage::Push(EventBatch {
+        frame(NodeMessage::Events(EventsMessage::Push(EventBatch {
             events: vec![event],
             checkpoints: vec![checkpoint],
         })))
@@ -317,17 +284,17 @@ mod tests {
         let keys = SimKeys::new(1, 5);
         let mut member = ByzantineMember::new(Rng::new(3));
         let mut forged_count = 0;
-        let genuine = Frame::decode(&push(), Channel::Ordered)
+        let genuine = NodeFrame::decode(&push(), Channel::Ordered)
             .expect("our own frame")
             .message;
         for _ in 0..200 {
             let result = member.tamper(&keys, Channel::Ordered, push());
             forged_count += result.forged_count;
             for bytes in result.frames {
-                let message = Frame::decode(&bytes, Channel::Ordered)
+                let message = NodeFrame::decode(&bytes, Channel::Ordered)
                     .expect("a forged frame is well formed")
                     .message;
-                let Message::Events(EventsMessage::Push(batch)) = &message else {
+                let NodeMessage::Events(EventsMessage::Push(batch)) = &message else {
                     panic!("another kind: {message:?}")
                 };
                 let mut chain = Digest256::default();
@@ -369,17 +336,17 @@ mod tests {
                 .tamper(
                     &keys,
                     Channel::Bulk,
-                    frame(Message::Configs(ConfigsMessage::Offer {
+                    frame(NodeMessage::Configs(ConfigsMessage::Offer {
                         entry: genuine.clone(),
                         root: NodeId::NONE,
                     })),
                 )
                 .frames
             {
-                let message = Frame::decode(&bytes, Channel::Bulk)
+                let message = NodeFrame::decode(&bytes, Channel::Bulk)
                     .expect("a forged frame is well formed")
                     .message;
-                let Message::Configs(ConfigsMessage::Offer { entry: held, .. }) = message else {
+                let NodeMessage::Configs(ConfigsMessage::Offer { entry: held, .. }) = message else {
                     panic!("another kind")
                 };
                 assert_eq!(
@@ -396,14 +363,14 @@ mod tests {
     fn other_messages_are_not_altered() {
         let keys = SimKeys::new(1, 5);
         let mut member = ByzantineMember::new(Rng::new(3));
-        let genuine = frame(Message::Events(EventsMessage::ResyncRequest));
+        let genuine = frame(NodeMessage::Events(EventsMessage::ResyncRequest));
         for _ in 0..50 {
             for bytes in member.tamper(&keys, Channel::Bulk, genuine.clone()).frames {
                 assert_eq!(
-                    Frame::decode(&bytes, Channel::Bulk)
+                    NodeFrame::decode(&bytes, Channel::Bulk)
                         .expect("a frame")
                         .message,
-                    Message::Events(EventsMessage::ResyncRequest)
+                    NodeMessage::Events(EventsMessage::ResyncRequest)
                 );
             }
         }

@@ -279,17 +279,15 @@ impl Traffic {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::frame::{Frame, LeaderHeartbeat};
+    use hivemind_core::frame::{LeaderHeartbeat};
     use hivemind_core::ids::{BootNonce, ClusterId, Digest256, Epoch, Index, NodeId, ProposalId};
-    use hivemind_core::message::{
-        AdmissionMessage, ConfigsMessage, ControlMessage, EventsMessage, GroupMessage,
-        MembershipMessage, Message, ProblemsMessage, ResumeResponse, SnapshotChunkRequest,
-    };
+    use hivemind_core::message::{AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, MembershipMessage, ProblemsMessage, ResumeResponse, SnapshotChunkRequest};
+use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
     use hivemind_core::regions::GLOBAL;
 
     use super::*;
 
-    fn kind_of(message: Message) -> String {
+    fn kind_of(message: NodeMessage) -> String {
         let header = Header {
             cluster: Some(ClusterId(7)),
             epoch: Epoch {
@@ -305,7 +303,7 @@ mod tests {
             clock: 0,
         };
         let (read, kind) =
-            read_frame_kind(&Frame { header, message }.encode()).expect("our own frame");
+            read_frame_kind(&NodeFrame { header, message }.encode()).expect("our own frame");
         assert_eq!(read, header);
         kind.to_string()
     }
@@ -313,47 +311,47 @@ mod tests {
     #[test]
     fn the_message_kind_is_read_from_the_frame() {
         assert_eq!(
-            kind_of(Message::Admission(AdmissionMessage::ResumeResponse {
+            kind_of(NodeMessage::Admission(AdmissionMessage::ResumeResponse {
                 node: NodeId::NONE,
                 answer: ResumeResponse::NotAMember
             })),
             "admission/resume-response"
         );
         assert_eq!(
-            kind_of(Message::Membership(MembershipMessage::FailureReport(
+            kind_of(NodeMessage::Membership(MembershipMessage::FailureReport(
                 Default::default()
             ))),
             "membership/failure-report"
         );
         assert_eq!(
-            kind_of(Message::Control(ControlMessage::Raft(
+            kind_of(NodeMessage::Control(ControlGroupMessage::Raft(
                 bytes::Bytes::from_static(b"x")
             ))),
             "control/raft"
         );
         assert_eq!(
-            kind_of(Message::Events(EventsMessage::ResyncRequest)),
+            kind_of(NodeMessage::Events(EventsMessage::ResyncRequest)),
             "events/resync-request"
         );
         // The last kind of each enum, so that a new variant in between fails here.
         assert_eq!(
-            kind_of(Message::Admission(AdmissionMessage::GrantExpired {
+            kind_of(NodeMessage::Admission(AdmissionMessage::GrantExpired {
                 nonce: 1
             })),
             "admission/grant-expired"
         );
         assert_eq!(
-            kind_of(Message::Membership(MembershipMessage::NotFollowing {
+            kind_of(NodeMessage::Membership(MembershipMessage::NotFollowing {
                 nodes: vec![]
             })),
             "membership/not-following"
         );
         assert_eq!(
-            kind_of(Message::Configs(ConfigsMessage::SeqRequest)),
+            kind_of(NodeMessage::Configs(ConfigsMessage::SeqRequest)),
             "configs/seq-request"
         );
         assert_eq!(
-            kind_of(Message::Problems(ProblemsMessage::Response(vec![]))),
+            kind_of(NodeMessage::Problems(ProblemsMessage::Response(vec![]))),
             "problems/response"
         );
         let id = ProposalId {
@@ -363,7 +361,7 @@ mod tests {
         };
         let answer = GroupMessage::Answer { id, answer: None };
         assert_eq!(
-            kind_of(Message::Group {
+            kind_of(NodeMessage::Group {
                 group: GLOBAL,
                 message: answer
             }),
@@ -374,7 +372,7 @@ mod tests {
             offset: 0,
         };
         assert_eq!(
-            kind_of(Message::Control(ControlMessage::SnapshotChunkRequest(
+            kind_of(NodeMessage::Control(ControlGroupMessage::SnapshotChunkRequest(
                 request
             ))),
             "control/snapshot-chunk-request"

@@ -15,7 +15,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{
     AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, Right,
 };
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
@@ -158,7 +159,7 @@ pub async fn with_credentials(voter: &Node) {
             right: Some(right),
             grants: Grants::on_everything(right),
         };
-        let create = Command::CreateCredential {
+        let create = ControlOperation::CreateCredential {
             id: CredentialId(number),
             credential,
         };

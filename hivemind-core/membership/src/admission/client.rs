@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::keys::Purpose;
@@ -20,7 +21,6 @@ use crate::context::links::voters_for_ship;
 use crate::context::timers::Timer;
 use crate::context::{Context, DropReason, Recipient};
 use crate::protocol::batch_verification::is_signed;
-use crate::protocol::control_outcome::ControlRefusal;
 use crate::protocol::frame::{Channel, Header};
 use crate::protocol::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, ResumeResponse};
 use crate::protocol::node_message::NodeMessage;
@@ -447,7 +447,7 @@ impl Admission {
                 self.on_join_granted(peer, node, snapshot, own, ctx)
             }
             AdmissionMessage::Refused { nonce, refusal } if self.is_current_join(nonce, own) => {
-                self.on_join_refused(peer, refusal.into(), own, ctx)
+                self.on_join_refused(peer, refusal, own, ctx)
             }
             AdmissionMessage::GrantExpired { nonce } if self.is_current_join(nonce, own) => {
                 self.client.attempt.grant_expired |= self
@@ -547,12 +547,12 @@ impl Admission {
     fn on_join_refused(
         &mut self,
         peer: PublicKey,
-        refusal: ControlRefusal,
+        refusal: Refusal,
         own: &OwnMembership<'_>,
         ctx: &mut Context<'_>,
     ) -> Option<Output> {
         // The key still has a membership that this node does not know of. Ask again, and name it.
-        if let ControlRefusal::StillMember { node } = refusal {
+        if let Refusal::StillMember { node } = refusal {
             // If the request already named it, the timer retries the request.
             if self.client.attempt.previous.replace(node) != Some(node) {
                 let request = self.join_request(own, ctx);

@@ -25,6 +25,7 @@ mod snapshot_transfer;
 
 use std::net::SocketAddr;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::internal::Symptom;
 use hivemind_types::time::Time;
@@ -41,7 +42,6 @@ pub use self::server::notify_copy;
 use self::settings_update::SettingsUpdate;
 use crate::context::Context;
 use crate::event_source::EventSource;
-use crate::protocol::control_outcome::ControlRefusal;
 use crate::protocol::message::ClusterSnapshot;
 
 /// What the node must do after a response.
@@ -66,7 +66,7 @@ pub enum Output {
     /// The membership has ended for another reason. The node joins again.
     Rejoin,
     /// The cluster refuses the join. The node stops.
-    Refused(ControlRefusal),
+    Refused(Refusal),
     /// Another process keeps this id. The node stops.
     DuplicateId {
         /// The id that both processes use.
@@ -87,7 +87,7 @@ pub struct Admission {
     /// The node proposed to end its own membership, and was not refused.
     leave_requested: bool,
     /// On a ship: why a member has refused this node, since the last frame of a voter.
-    refusal: Option<ControlRefusal>,
+    refusal: Option<Refusal>,
     /// That member, until this node asks it again.
     refused_by: Option<PublicKey>,
 }
@@ -134,7 +134,7 @@ impl Admission {
 
     /// A member refuses this host of a ship. A false notice only slows it down until a voter
     /// responds.
-    pub fn on_ship_refused(&mut self, peer: PublicKey, refusal: ControlRefusal) {
+    pub fn on_ship_refused(&mut self, peer: PublicKey, refusal: Refusal) {
         self.refused_by = Some(peer);
         self.refusal = Some(refusal);
     }
@@ -206,7 +206,7 @@ impl Admission {
     }
 
     /// The cluster has refused an operation that this node proposed for itself.
-    pub fn on_announcement_refused(&mut self, refusal: ControlRefusal, now: Time) {
+    pub fn on_announcement_refused(&mut self, refusal: Refusal, now: Time) {
         self.settings_update.on_refused(refusal, now);
     }
 

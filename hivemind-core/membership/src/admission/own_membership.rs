@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Epoch, NodeId, NodeName, Position, PublicKey};
 use hivemind_types::settings::Settings;
-use hivemind_types::wire::feature::{FeatureName, SITES};
+use hivemind_types::wire::feature::{FeatureName};
 use hivemind_types::wire::member_info::RoleSpec;
 use imbl::OrdSet;
 
@@ -78,7 +78,7 @@ impl OwnMembership<'_> {
             .is_some_and(|location| location.is_behind_nat);
         let is_known = self
             .cluster_state
-            .is_some_and(|state| state.has_feature(SITES) && state.is_aboard(ctx.node));
+            .is_some_and(|state| state.is_aboard(ctx.node));
         if is_aboard && !is_known {
             &[]
         } else {

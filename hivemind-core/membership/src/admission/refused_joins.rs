@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NodeName, PublicKey};
 use hivemind_types::internal::{ProblemSubject, Symptom};
@@ -15,7 +16,6 @@ use hivemind_types::time::Time;
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::control_operation::ControlOperation;
 
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 /// The maximum number of hosts. A further one replaces the host that was refused last, so that the
 /// others get old enough to be reported.
@@ -34,7 +34,7 @@ struct RefusedJoin {
     key: PublicKey,
     /// `None` if the host has come with a certificate.
     token: Option<(PublicKey, Label)>,
-    refusal: ControlRefusal,
+    refusal: Refusal,
     /// The last event before the refusal.
     index: Index,
     first_at: Time,
@@ -43,7 +43,7 @@ struct RefusedJoin {
 
 impl RefusedJoin {
     fn is_lasting(&self, now: Time) -> bool {
-        let grace_period = if matches!(self.refusal, ControlRefusal::NameInUse { .. }) {
+        let grace_period = if matches!(self.refusal, Refusal::NameInUse { .. }) {
             NAME_GRACE_PERIOD
         } else {
             GRACE_PERIOD
@@ -53,7 +53,7 @@ impl RefusedJoin {
 
     fn reason(&self) -> String {
         match &self.refusal {
-            ControlRefusal::NoSuchToken => {
+            Refusal::NoSuchToken => {
                 "the token has expired, or was deleted. If you want this host, run `hivemind token create`".to_owned()
             }
             other => other.to_string(),
@@ -71,7 +71,7 @@ impl RefusedJoins {
     pub fn on_outcome(
         &mut self,
         operation: &ControlOperation,
-        outcome: &ControlOutcome,
+        outcome: &Outcome,
         label_of: impl FnOnce(&PublicKey) -> Option<Label>,
         state: &ClusterState,
         now: Time,
@@ -89,10 +89,10 @@ impl RefusedJoins {
             _ => return,
         };
         match outcome {
-            ControlOutcome::Committed { .. } => self
+            Outcome::Committed { .. } => self
                 .0
                 .retain(|other, host| other != name && host.key != key),
-            ControlOutcome::Refused(refusal) if needs_operator(refusal) => {
+            Outcome::Refused(refusal) if needs_operator(refusal) => {
                 // A host that tries every few seconds must become a problem too.
                 let first_at = self.0.remove(name).map_or(now, |known| known.first_at);
                 self.evict_newest_if_full();
@@ -109,7 +109,7 @@ impl RefusedJoins {
                     },
                 );
             }
-            ControlOutcome::Refused(_) | ControlOutcome::OutcomeUnknown => {}
+            Outcome::Refused(_) | Outcome::OutcomeUnknown => {}
         }
     }
 
@@ -177,10 +177,10 @@ impl RefusedJoins {
 }
 
 /// After the other refusals, the host continues automatically.
-fn needs_operator(refusal: &ControlRefusal) -> bool {
+fn needs_operator(refusal: &Refusal) -> bool {
     match refusal {
-        ControlRefusal::Full { .. } => true,
-        ControlRefusal::StillMember { .. } => false,
+        Refusal::Full { .. } => true,
+        Refusal::StillMember { .. } => false,
         other => !other.is_temporary(),
     }
 }
@@ -201,7 +201,7 @@ mod tests {
         view_of([named_member(1, "v1")]).cluster_state.clone()
     }
 
-    fn answer(joins: &mut RefusedJoins, name: &str, label: Option<&str>, outcome: ControlOutcome) {
+    fn answer(joins: &mut RefusedJoins, name: &str, label: Option<&str>, outcome: Outcome) {
         let keys = FakeKeys::of(9);
         let enrollment = Enrollment {
             cluster: ClusterId(7),
@@ -231,7 +231,7 @@ mod tests {
                 &mut joins,
                 &format!("web{number}"),
                 Some("fleet"),
-                ControlOutcome::Refused(ControlRefusal::TokenUsedUp),
+                Outcome::Refused(Refusal::TokenUsedUp),
             );
         }
         assert_eq!(joins.0.len(), MAX_HOSTS);
@@ -252,13 +252,13 @@ mod tests {
             &mut joins,
             "web1",
             Some("fleet"),
-            ControlOutcome::Refused(ControlRefusal::VoterNotAdmitted),
+            Outcome::Refused(Refusal::VoterNotAdmitted),
         );
         answer(
             &mut joins,
             "web1",
             Some("fleet"),
-            ControlOutcome::Committed {
+            Outcome::Committed {
                 position: state().position(),
             },
         );
@@ -266,13 +266,13 @@ mod tests {
             &mut joins,
             "web2",
             None,
-            ControlOutcome::Refused(ControlRefusal::NoSuchToken),
+            Outcome::Refused(Refusal::NoSuchToken),
         );
         answer(
             &mut joins,
             "web3",
             Some("fleet"),
-            ControlOutcome::Refused(ControlRefusal::Busy),
+            Outcome::Refused(Refusal::Busy),
         );
         assert!(joins.symptoms(at(60)).is_empty());
     }

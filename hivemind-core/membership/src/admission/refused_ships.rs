@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
@@ -16,11 +17,10 @@ use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
-use hivemind_types::wire::feature::{FeatureName, MAX_LACKING, V0_1_3};
+use hivemind_types::wire::feature::{FeatureName, MAX_LACKING};
 use hivemind_types::wire::site::Location;
 
 use crate::context::{Context, Recipient};
-use crate::protocol::control_outcome::ControlRefusal;
 use crate::protocol::frame::Channel;
 use crate::protocol::message::AdmissionMessage;
 use crate::protocol::node_message::{NodeFrame, NodeMessage};
@@ -43,25 +43,10 @@ const MAX_NAMED: usize = 3;
 /// What a peer has said about its process when it connected.
 #[derive(Clone, Debug)]
 struct Hello {
-    /// `None` ashore. Version 0.1.2 does not name its site.
+    /// `None` ashore. 
     ship: Option<String>,
     /// The features of this node that it lacks.
     lacking: Vec<FeatureName>,
-}
-
-impl Hello {
-    fn may_be_aboard(&self, state: &ClusterState) -> bool {
-        let omits_site = self
-            .lacking
-            .iter()
-            .any(|feature| feature.as_str() == V0_1_3);
-        self.ship.is_some()
-            || (omits_site
-                && state
-                    .members()
-                    .values()
-                    .any(|member| member.site().is_some()))
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -184,7 +169,7 @@ impl RefusedShips {
         if !features.is_empty() {
             if let Some(ship) = state.site_of(header.from) {
                 self.record(peer, Some(ship), Cause::Version, ctx.now.time);
-                self.notify(peer, ControlRefusal::MissingFeatures { features }, ctx);
+                self.notify(peer, Refusal::MissingFeatures { features }, ctx);
             }
             return true;
         }
@@ -200,13 +185,13 @@ impl RefusedShips {
         }
         let is_known = state.absent_by_key(&peer).is_some()
             || (!state.is_full() && state.is_member(header.from));
-        if is_known || !hello.may_be_aboard(state) || is_decided() {
+        if is_known || hello.ship.is_none() || is_decided() {
             self.hosts.remove(&peer);
             return false;
         }
         let ship = hello.ship.clone();
         self.record(peer, ship.as_deref(), Cause::Forgotten, ctx.now.time);
-        self.notify(peer, ControlRefusal::NotEnrolled, ctx);
+        self.notify(peer, Refusal::NotEnrolled, ctx);
         true
     }
 
@@ -229,7 +214,7 @@ impl RefusedShips {
 
     /// Tells a host to retry slowly. The notice is not a response to a join request, so version
     /// 0.1.2 ignores it.
-    fn notify(&mut self, peer: PublicKey, refusal: ControlRefusal, ctx: &mut Context<'_>) {
+    fn notify(&mut self, peer: PublicKey, refusal: Refusal, ctx: &mut Context<'_>) {
         let Some(host) = self
             .hosts
             .get_mut(&peer)
@@ -240,7 +225,7 @@ impl RefusedShips {
         host.next_notice = ctx.now.time + NOTICE_INTERVAL;
         let notice = AdmissionMessage::Refused {
             nonce: 0,
-            refusal: refusal.into(),
+            refusal,
         };
         ctx.transmit_to(
             Recipient::Key(peer),
@@ -316,8 +301,8 @@ fn describe(ship: Option<&str>, cause: Cause, mut names: Vec<&str>) -> Symptom {
 }
 
 /// What a refused host says about itself.
-pub(super) fn own_finding(refusal: &ControlRefusal) -> Symptom {
-    let cause = if matches!(refusal, ControlRefusal::MissingFeatures { .. }) {
+pub(super) fn own_finding(refusal: &Refusal) -> Symptom {
+    let cause = if matches!(refusal, Refusal::MissingFeatures { .. }) {
         Cause::Version
     } else {
         Cause::Forgotten

@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{BootNonce, Epoch, Index, NodeId, Position, PublicKey};
 use hivemind_types::keys::Purpose;
@@ -18,7 +19,6 @@ use super::snapshot_transfer::{SnapshotSender, chunk_size};
 use super::{Admission, EventSource};
 use crate::context::timers::Timer;
 use crate::context::{Context, DropReason, Recipient};
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::{
     AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, ResumeResponse,
@@ -132,7 +132,7 @@ impl Admission {
         &mut self,
         peer: PublicKey,
         nonce: u64,
-        outcome: ControlOutcome,
+        outcome: Outcome,
         log: Option<&mut impl EventSource>,
         ctx: &mut Context<'_>,
     ) {
@@ -143,7 +143,7 @@ impl Admission {
             .next()
             .and_then(|join| join.node);
         match outcome {
-            ControlOutcome::Committed { position } => {
+            Outcome::Committed { position } => {
                 let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
                 self.server.joins.push(PendingJoin {
                     peer,
@@ -161,17 +161,17 @@ impl Admission {
                     self.answer_granted_joins(log, ctx);
                 }
             }
-            ControlOutcome::OutcomeUnknown
-            | ControlOutcome::Refused(
-                ControlRefusal::Degraded | ControlRefusal::Busy | ControlRefusal::StillVoter { .. },
+            Outcome::OutcomeUnknown
+            | Outcome::Refused(
+                Refusal::Degraded | Refusal::Busy | Refusal::StillVoter { .. },
             ) => {
                 postpone_join(peer, nonce, ctx);
             }
-            ControlOutcome::Refused(refusal) => send(
+            Outcome::Refused(refusal) => send(
                 peer,
                 AdmissionMessage::Refused {
                     nonce,
-                    refusal: refusal.into(),
+                    refusal,
                 },
                 ctx,
             ),

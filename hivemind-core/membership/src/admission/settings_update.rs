@@ -8,17 +8,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::SectionKind;
 use hivemind_types::time::Time;
 use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::member_info::{MemberInfo, RoleSpec};
 use hivemind_types::wire::region::RegionName;
 use hivemind_types::wire::site::{Location, SiteName};
 
 use super::own_membership::{NodeProfile, OwnMembership, declared_features};
 use crate::context::Context;
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The cluster may not have applied a proposal before this time is over.
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(2);
@@ -79,7 +78,7 @@ impl SettingsUpdate {
         } else {
             own.profile.voter_eligible
         };
-        let mut features = declared_features(ctx.settings, own.cluster_state?.has_feature(SITES));
+        let mut features = declared_features(ctx.settings, own.cluster_state?.keeps_sites());
         self.wanted_site = ctx.settings.location().map(|location| location.site);
         if self.is_site_refused {
             Location::declare(
@@ -102,16 +101,16 @@ impl SettingsUpdate {
     }
 
     /// The cluster refused a proposal of this node.
-    pub(super) fn on_refused(&mut self, refusal: ControlRefusal, now: Time) {
+    pub(super) fn on_refused(&mut self, refusal: Refusal, now: Time) {
         match refusal {
-            ControlRefusal::RoleNotAdmitted { role }
-            | ControlRefusal::KindNotAdmitted { role, .. } => {
+            Refusal::RoleNotAdmitted { role }
+            | Refusal::KindNotAdmitted { role, .. } => {
                 self.refused_roles.insert(role);
             }
-            ControlRefusal::VoterNotAdmitted | ControlRefusal::LastVoter { .. } => {
+            Refusal::VoterNotAdmitted | Refusal::LastVoter { .. } => {
                 self.is_vote_refused = true
             }
-            ControlRefusal::SiteIsFixed { site } => {
+            Refusal::SiteIsFixed { site } => {
                 self.fixed_site = Some(site);
                 self.is_site_refused = true;
             }

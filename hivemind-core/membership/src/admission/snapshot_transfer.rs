@@ -44,7 +44,6 @@ use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Position, PublicKey};
 use hivemind_types::time::Time;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::feature::V0_1_3;
 
 use crate::context::links::SHIP_RESPONSE;
 use crate::context::{Context, DropReason, Recipient};
@@ -75,7 +74,7 @@ pub(super) fn chunk_size(peer: &PublicKey, state: &ClusterState) -> usize {
     let is_aboard = state
         .member_by_key(peer)
         .is_some_and(|member| member.is_aboard());
-    if is_aboard && state.has_feature(V0_1_3) {
+    if is_aboard  {
         SHIP_RESPONSE
     } else {
         DEFAULT_CHUNK_SIZE
@@ -447,7 +446,7 @@ mod tests {
 
     #[test]
     fn after_a_rejected_snapshot_other_senders_go_first() {
-        let mut context = TestContext::with_transmit_queue(3);
+        let mut context = TestContext::new(3);
         let position = bootstrap().position();
         let mut receiver = SnapshotReceiver::default();
         assert!(
@@ -487,7 +486,7 @@ mod tests {
 
     #[test]
     fn a_ship_continues_an_interrupted_transfer_while_its_sender_delivers() {
-        let mut context = TestContext::with_transmit_queue(3);
+        let mut context = TestContext::new(3);
         let position = bootstrap().position();
         let bytes = vec![7; 2 * SHIP_RESPONSE];
         let incoming = IncomingSnapshot {

@@ -165,21 +165,18 @@ impl Configs {
     }
 
     /// The last configs of the hosts that were removed as failed, by their last ids.
-    #[doc(hidden)]
     pub fn of_absent_hosts(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
         self.store.of_absent_hosts()
     }
 
     /// Sets the rule for the parts that ships use, and the services to which this node is limited
     /// aboard.
-    #[doc(hidden)]
     pub fn set_used_parts(&mut self, rule: UsedPart, services: Option<BTreeSet<String>>) {
         self.used_parts = UsedParts::new(rule);
         self.ship_interest.services = services;
     }
 
     /// Sets [`ShipInterest::hosts`].
-    #[doc(hidden)]
     pub fn set_wanted_hosts(&mut self, hosts: BTreeSet<NodeId>) {
         for &member in self.ship_interest.hosts.symmetric_difference(&hosts) {
             self.outputs.push_back(Output::ConfigChanged { member });
@@ -189,25 +186,21 @@ impl Configs {
     }
 
     /// Whether this node, which is `own`, is on a ship that uses only some services of other sites.
-    #[doc(hidden)]
     pub fn is_limited(&self, own: NodeId, state: &ClusterState) -> bool {
         self.ship_interest.is_limited() && state.is_aboard(own)
     }
 
     /// The part of a config from another site that this node keeps up to date.
-    #[doc(hidden)]
     pub fn used_part(&self, host: &MemberInfo, signed: &SignedConfig) -> Option<Arc<SignedConfig>> {
         self.used_parts.reduce(&self.ship_interest, host, signed)
     }
 
     /// On a ship: the node from which the configs of other sites come.
-    #[doc(hidden)]
     pub fn ship_source(&self) -> Option<NodeId> {
         self.ship_sync.source()
     }
 
     /// Whether configs have waited for events since the last call.
-    #[doc(hidden)]
     pub fn take_need_for_events(&mut self) -> bool {
         std::mem::take(&mut self.ship_sync.needs_events)
     }
@@ -333,7 +326,6 @@ impl Configs {
 
     /// Like [`handle_new_cluster_state`](Self::handle_new_cluster_state), while the membership of
     /// this node goes on.
-    #[doc(hidden)]
     pub fn handle_skipped_events(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         self.handle_new_cluster_state(cluster, ctx);
         self.ship_sync.compare_soon();

@@ -391,7 +391,6 @@ impl Configs {
 
     /// Asks subscribers and replicas for the highest version of the node's own config. If the disk
     /// was lost or rolled back, the next version must be above it.
-    #[doc(hidden)]
     pub fn request_own_version(&mut self, cluster: &ClusterContext<'_>, ctx: &mut Context<'_>) {
         let holders = self.holders(cluster, ctx);
         let reachable: Vec<NodeId> = holders

@@ -6,6 +6,7 @@ mod raft_environment;
 pub mod timers;
 pub mod transmit;
 
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -20,10 +21,10 @@ use hivemind_types::wire::certificate_authority::CertificateBytes;
 use self::links::Link;
 use self::timers::{Timer, Timers};
 pub use self::transmit::Recipient;
-use self::transmit::{Transmit, Transmits};
+use self::transmit::Transmit;
 use crate::protocol::frame::Channel;
 use crate::protocol::node_message::NodeMessage;
-pub use crate::released::outbox::{Outbox, OutgoingMessage};
+
 use crate::storage::Write;
 
 /// Something that an operator may need to know. The driver logs and counts it.
@@ -131,6 +132,17 @@ pub enum DropReason {
     Invalid(&'static str),
 }
 
+/// What the subsystems want done.
+#[derive(Debug, Default)]
+pub struct Outbox {
+    /// Messages to send, in order.
+    pub transmits: VecDeque<Transmit>,
+    /// Writes that nothing waits for, in order.
+    pub writes: Vec<Write>,
+    /// Reports for the operator.
+    pub reports: VecDeque<Report>,
+}
+
 /// What a subsystem may use while it handles an input.
 pub struct Context<'a> {
     /// The time on both clocks.
@@ -153,27 +165,17 @@ pub struct Context<'a> {
 
 impl Context<'_> {
     /// Sends a message to a member.
-    #[doc(hidden)]
     #[inline]
     pub fn transmit(&mut self, to: NodeId, channel: Channel, message: NodeMessage) {
         self.transmit_to(Recipient::Node(to), channel, message);
     }
 
     /// Sends a message to any recipient.
-    #[doc(hidden)]
     pub fn transmit_to(&mut self, to: Recipient, channel: Channel, message: NodeMessage) {
-        let transmit = Transmit {
-            to,
-            channel,
-            message,
-        };
-        match &mut self.timers.transmits {
-            Transmits::Queued(queue) => queue.push_back(transmit),
-            Transmits::InOutbox => self.out.push(transmit),
-        }
-    }
+        self.out.transmits.push_back(Transmit { to, channel, message });
+}
 
-    /// Sets a timer that fires after `delay`.
+/// Sets a timer that fires after `delay`.
     #[inline]
     pub fn set_timer(&mut self, delay: Duration, timer: Timer) {
         self.timers.set(self.now.time + delay, timer);
@@ -186,7 +188,6 @@ impl Context<'_> {
     }
 
     /// What the transport has measured on the way to a member.
-    #[doc(hidden)]
     #[inline]
     pub fn link(&self, node: NodeId) -> Link {
         self.timers.links.get(node)

@@ -5,14 +5,14 @@
 //! therefore proves nothing, and the node neither counts nor reports it (Lifeguard, arXiv
 //! 1707.00788).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_types::ids::{GroupId, NodeId};
 use hivemind_types::time::Time;
 
 use super::links::Links;
-use super::transmit::Transmits;
+
 
 /// A delay of this length makes the node late. A suspect responds to a ping, or is pinged again, in
 /// about the same time.
@@ -128,27 +128,12 @@ pub struct Timers {
     /// When the last long delay was noticed.
     late: Option<Time>,
     /// The time from which the [ticks of the node](Timers::align) count.
-    #[doc(hidden)]
     pub tick_origin: Option<Time>,
     /// The delays of the network, as `late` is the delay of this node.
-    #[doc(hidden)]
     pub links: Links,
-    /// This is here because no other part of a [`Context`](crate::context::Context) can get a
-    /// field.
-    #[doc(hidden)]
-    pub transmits: Transmits,
 }
 
 impl Timers {
-    /// For a machine, or for one of its tasks.
-    #[doc(hidden)]
-    #[inline]
-    pub fn with_transmit_queue() -> Self {
-        Timers {
-            transmits: Transmits::Queued(VecDeque::new()),
-            ..Timers::default()
-        }
-    }
 
     /// Sets a timer. If the same timer is set twice, it fires twice.
     #[inline]
@@ -172,7 +157,6 @@ impl Timers {
     /// The delay of a periodic timer. If its period is a multiple of `tick`, it ends with a tick of
     /// the node, so that all such timers share their wake-ups. It is then shorter than the period
     /// by less than a tick.
-    #[doc(hidden)]
     #[inline]
     pub fn align(&mut self, period: Duration, tick: Duration, now: Time) -> Duration {
         if period.is_zero() || !period.as_nanos().is_multiple_of(tick.as_nanos()) {
@@ -183,7 +167,6 @@ impl Timers {
     }
 
     /// Takes over the timers of `other`.
-    #[doc(hidden)]
     #[inline]
     pub fn append(&mut self, other: &mut Timers) {
         std::mem::take(&mut other.entries)

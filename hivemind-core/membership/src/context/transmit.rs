@@ -1,6 +1,6 @@
 //! The messages that subsystems want to send, until the machine adds their headers.
 
-use std::collections::VecDeque;
+
 use std::net::SocketAddr;
 
 use hivemind_types::ids::{NodeId, PublicKey};
@@ -37,24 +37,3 @@ pub struct Transmit {
     pub message: NodeMessage,
 }
 
-/// Where the outgoing messages of subsystems go.
-#[derive(Debug, Default)]
-pub enum Transmits {
-    /// An application drives a subsystem without a machine, and expects the messages in its
-    /// [`Outbox`](crate::context::Outbox).
-    #[default]
-    InOutbox,
-    /// They wait here until the machine takes them.
-    Queued(VecDeque<Transmit>),
-}
-
-impl Transmits {
-    /// Removes the queued messages, and returns them in their order.
-    #[inline]
-    pub fn take(&mut self) -> VecDeque<Transmit> {
-        match self {
-            Transmits::InOutbox => VecDeque::new(),
-            Transmits::Queued(queue) => std::mem::take(queue),
-        }
-    }
-}

@@ -16,13 +16,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_types::cluster_state::ClusterState;
+
 use hivemind_types::ids::{NodeName, Position, PublicKey};
 use hivemind_types::time::Time;
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::event::Event;
-use hivemind_types::wire::feature::{AUTO_ENABLE_AFTER, FeatureName, FeatureProgress, V0_1_3};
+use hivemind_types::wire::feature::{AUTO_ENABLE_AFTER, FeatureName, FeatureProgress};
 use hivemind_types::wire::member_info::MemberInfo;
 use serde::{Deserialize, Serialize};
 
@@ -140,23 +140,6 @@ fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, 
     members.chain(absent.map(|(key, enrolled)| (key, &enrolled.name)))
 }
 
-/// Whether only an operator may enable a feature, because it could take instances out of the
-/// responses that clients get.
-///
-/// With `v0-1-3`, sites that name different datacenters of Consul get separate catalogs. Hosts can
-/// declare these names only afterwards, so the voters must assume that they differ. The hosts
-/// without a site count as one more site.
-pub fn needs_operator(feature: &FeatureName, state: &ClusterState) -> bool {
-    if feature.as_str() != V0_1_3 {
-        return false;
-    }
-    let sites: BTreeSet<Option<&str>> = state
-        .hosts()
-        .filter(|host| host.performs("consul_api"))
-        .map(|host| host.site())
-        .collect();
-    sites.len() > 1
-}
 
 /// A voter's knowledge about the features that it supports, and that are not enabled.
 #[derive(Debug, Default)]
@@ -191,7 +174,7 @@ impl FeatureRollout {
             .map_or(Duration::ZERO, |before| now.since(before));
         let is_pending = |feature: &FeatureName| {
             supported.contains(feature)
-                && !feature.declares_location()
+                && !feature.declares_location() && !feature.is_gated()
                 && !state.cluster_state.features().contains(feature)
         };
         let had_pending = !self.pending.is_empty();
@@ -226,7 +209,8 @@ impl FeatureRollout {
         }
     }
 
-    /// How far a feature is. `None` if it is enabled, or if this node does not support it.
+    /// How far a feature is. `None` if it is enabled or belongs to the gate, or if this node does
+/// not support it.
     pub fn progress(
         &self,
         feature: &FeatureName,
@@ -238,14 +222,14 @@ impl FeatureRollout {
         Some(self.pending.get(feature)?.progress(state))
     }
 
-    /// The features that are not held back, need no operator, and that every admitted host has
+    /// The features that are not held back, and that every admitted host has
     /// supported for long enough.
     pub fn due<'a>(&'a self, state: &'a ReplicatedState) -> impl Iterator<Item = &'a FeatureName> {
         let is_due = |feature: &FeatureName, support: &Support| {
             support.observed >= AUTO_ENABLE_AFTER
                 && support.position == state.cluster_state.position()
                 && !state.cluster_state.is_held(feature)
-                && !needs_operator(feature, &state.cluster_state)
+                
                 && support.progress(state).remaining == Some(Duration::ZERO)
         };
         self.pending

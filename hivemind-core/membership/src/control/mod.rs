@@ -6,7 +6,7 @@
 //! 1. Call the `handle_*` method, [`ControlPlane::propose`] or [`ControlPlane::read_index`].
 //! 2. Call [`ControlPlane::poll_output`] until it returns `None`. Messages to other nodes are in
 //!    the [`Context`].
-//! 3. For each [`ControlOutput::Persist`], make the writes durable in their order. Then call
+//! 3. For each [`Output::Persist`], make the writes durable in their order. Then call
 //!    [`ControlPlane::handle_persisted`] with its number, in ascending order. `ControlPlane` holds
 //!    back all messages that depend on these writes until then.
 //!
@@ -70,15 +70,16 @@ use crate::context::{Context, DropReason, Report};
 use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS};
 use crate::protocol::node_message::ControlGroupMessage;
 use crate::protocol::node_message::comparison::{ComparisonMessage, ComparisonStatus};
-pub use crate::released::control_plane::ControlOutput;
+
 use crate::storage::{RecoveredRaftLog, Write};
-pub use feature_rollout::{FeatureRollout, needs_operator};
+pub use feature_rollout::FeatureRollout;
+pub use leader::gate::blockers as gate_blockers;
 pub use health::follower_health::VoterProblem;
 use leader::Leader;
 pub use output::Output;
 pub use prebuilt_state::PrebuiltState;
 pub use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
-pub use state::{ReplicatedState, legacy};
+pub use state::{ReplicatedState, replay};
 
 /// Commits events to a replicated state without a Raft group.
 #[cfg(test)]
@@ -140,7 +141,6 @@ impl ControlPlane {
     }
 
     /// Like [`ControlPlane::bootstrap`], for a node that has installed these state machines.
-    #[doc(hidden)]
     pub fn bootstrap_with(
         cluster: ClusterId,
         tag: u64,
@@ -178,7 +178,7 @@ impl ControlPlane {
     }
 
     /// Restores the control plane from the Raft log on disk. It applies the committed entries after
-    /// the last snapshot again and returns their events as [`ControlOutput::Committed`].
+    /// the last snapshot again and returns their events as [`Output::Committed`].
     /// [`ControlPlane::cluster_state`] and [`ControlPlane::tail`] already contain these events.
     ///
     /// # Errors
@@ -198,7 +198,6 @@ impl ControlPlane {
 
     /// Encodes the replicated state for a backup. `None` for a learner that waits for its first
     /// snapshot.
-    #[doc(hidden)]
     pub fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>> {
         self.group
             .state()
@@ -207,7 +206,6 @@ impl ControlPlane {
 
     /// The last event that this node keeps if it continues the cluster alone, and the time of the
     /// last command, by the log clock. `None` for a learner without the replicated state.
-    #[doc(hidden)]
     pub fn last_recoverable_event(&self, ctx: &Context<'_>) -> Option<(Index, Timestamp)> {
         self.recoverable_state(ctx)
             .map(|state| (state.cluster_state.position().index, state.log_time))
@@ -215,7 +213,6 @@ impl ControlPlane {
 
     /// The log with which this node continues the cluster alone. [`ControlPlane::recover`] starts
     /// from it. The members in `absent` were down before, so the cluster does not wait for them.
-    #[doc(hidden)]
     pub fn log_as_sole_voter(
         &self,
         recovery: SignedRecovery,
@@ -249,20 +246,17 @@ impl ControlPlane {
     }
 
     /// See [`RaftGroup::loss`].
-    #[doc(hidden)]
     pub fn loss(&self) -> Option<LogLoss> {
         self.group.loss()
     }
 
     /// See [`RaftGroup::rewrite_log`].
-    #[doc(hidden)]
     pub fn rewrite_log(&mut self, ctx: &mut Context<'_>) {
         self.group.rewrite_log(ctx.now.time);
         self.process(ctx);
     }
 
     /// Whether this node hears a leader or a majority of the voters.
-    #[doc(hidden)]
     pub fn hears_majority(&self, ctx: &Context<'_>) -> bool {
         !self.is_cut_off(ctx.now.time, &ctx.settings.control) || self.group.has_quorum(ctx)
     }
@@ -362,10 +356,9 @@ impl ControlPlane {
         }
     }
 
-    /// Proposes a command of this node. The outcome follows once as [`ControlOutput::Outcome`]. To
+    /// Proposes a command of this node. The outcome follows once as [`Output::Outcome`]. To
     /// propose the same id again is harmless: it is applied at most once. If the leader changed
     /// since, the proposal is sent to the new leader.
-    #[doc(hidden)]
     pub fn propose_operation(
         &mut self,
         proposal: Proposal<ControlOperation>,
@@ -376,14 +369,13 @@ impl ControlPlane {
     }
 
     /// Requests the event index for a linearizable read. The response follows once as
-    /// [`ControlOutput::ReadIndex`]. A retried request with the same id has no effect.
+    /// [`Output::ReadIndex`]. A retried request with the same id has no effect.
     pub fn read_index(&mut self, id: ProposalId, ctx: &mut Context<'_>) {
         self.group.read_index(id, ctx);
         self.process(ctx);
     }
 
     /// Handles a message of the group. The caller has verified the sender's identity.
-    #[doc(hidden)]
     pub fn handle_group_message(
         &mut self,
         from: NodeId,
@@ -396,14 +388,8 @@ impl ControlPlane {
         self.process(ctx);
     }
 
-    /// Call this once the cluster has the feature `v0-1-3`.
-    #[doc(hidden)]
-    pub fn enable_comparison(&mut self) {
-        self.group.features_mut().has_digests = true;
-    }
 
     /// See [`RaftGroup::handle_comparison`].
-    #[doc(hidden)]
     pub fn handle_comparison(
         &mut self,
         from: NodeId,
@@ -414,7 +400,6 @@ impl ControlPlane {
     }
 
     /// How the comparison of the voters' states stands, as far as this node knows.
-    #[doc(hidden)]
     pub fn comparison_status(&self) -> Option<ComparisonStatus> {
         self.group.comparison_status()
     }
@@ -535,7 +520,6 @@ impl ControlPlane {
     }
 
     /// The current problems of the voters, as far as this node knows.
-    #[doc(hidden)]
     pub fn problems(&self, now: Time, settings: &ControlSettings) -> Vec<VoterProblem> {
         self.leader
             .follower_health
@@ -544,7 +528,6 @@ impl ControlPlane {
 
     /// On the leader, the regions that lost the majority of their voters, with the voters that
     /// failed.
-    #[doc(hidden)]
     pub fn lost_regions(&self) -> &[(RegionName, Vec<NodeId>)] {
         if self.is_leader() {
             &self.leader.lost_regions
@@ -598,7 +581,6 @@ impl ControlPlane {
     }
 
     /// Returns the next output. Call it repeatedly after each method that takes `&mut self`.
-    #[doc(hidden)]
     #[inline]
     pub fn next_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
@@ -612,7 +594,6 @@ impl ControlPlane {
     }
 
     /// The replicated state. `None` like [`ControlPlane::cluster_state`].
-    #[doc(hidden)]
     pub fn state(&self) -> Option<&ReplicatedState> {
         self.group.state()
     }
@@ -634,7 +615,6 @@ impl ControlPlane {
     }
 
     /// The labels of the join tokens that were created after a time of the log clock.
-    #[doc(hidden)]
     pub fn tokens_after(&self, time: Timestamp) -> impl Iterator<Item = &Label> {
         self.tokens()
             .into_iter()
@@ -676,7 +656,6 @@ impl ControlPlane {
     /// The names of the enrolled hosts that have not been members for some time. Without
     /// enrollment, the cluster does not know which hosts belong to it. Ephemeral hosts are left
     /// out, because they need no operator.
-    #[doc(hidden)]
     pub fn absent_hosts<'a>(
         &'a self,
         members: &'a ClusterState,
@@ -710,7 +689,6 @@ impl ControlPlane {
     }
 
     /// Whether this key belongs to an ephemeral host, whose enrollment ends if it stays away.
-    #[doc(hidden)]
     pub fn is_ephemeral_host(&self, key: &PublicKey) -> bool {
         self.group
             .state()
@@ -732,20 +710,17 @@ impl ControlPlane {
 
     /// Whether this node was removed from the Raft group. It learns nothing about the group any
     /// more.
-    #[doc(hidden)]
     pub fn is_removed(&self) -> bool {
         self.group.is_removed()
     }
 
     /// The voters and learners after all applied entries. `None` for a learner that waits for its
     /// first snapshot.
-    #[doc(hidden)]
     pub fn configuration(&self) -> Option<Configuration> {
         self.group.state().map(ReplicatedState::configuration)
     }
 
     /// On the leader: whether a follower has almost all entries.
-    #[doc(hidden)]
     pub fn has_caught_up(&self, node: NodeId) -> bool {
         self.group.has_caught_up(node)
     }
@@ -757,7 +732,6 @@ impl ControlPlane {
     }
 
     /// Whether this node is the leader, and has applied everything that is committed.
-    #[doc(hidden)]
     pub fn is_current_leader(&self) -> bool {
         self.group.is_leader() && self.group.is_established() && self.group.has_applied_all()
     }
@@ -769,7 +743,6 @@ impl ControlPlane {
     }
 
     /// The time of the log clock.
-    #[doc(hidden)]
     pub fn log_time(&self, now: Now) -> Timestamp {
         self.group.log_time_at(now)
     }

@@ -136,7 +136,6 @@ impl EventLog {
     }
 
     /// Saves memory in simulations. See [`ClusterState::share_memory_with`].
-    #[doc(hidden)]
     pub fn share_memory_with(&mut self, other: &ClusterState) {
         self.cluster_state.share_memory_with(other);
     }
@@ -248,7 +247,6 @@ impl EventLog {
 
     /// Starts pulls and announcements anew. Their timers are dropped while the node is not a
     /// member.
-    #[doc(hidden)]
     pub fn forget_timers(&mut self) {
         self.pull.reset();
         self.dissemination.reset();
@@ -269,13 +267,11 @@ impl EventLog {
     }
 
     /// The checkpoint of the current position, if this node has received or signed one.
-    #[doc(hidden)]
     pub fn known_checkpoint(&self) -> Option<&Checkpoint> {
         self.tail.checkpoint_at(self.position().index)
     }
 
     /// Whether a current voter has signed a checkpoint, in this generation of this cluster.
-    #[doc(hidden)]
     pub fn is_authentic(&self, checkpoint: &Checkpoint, ctx: &Context<'_>) -> bool {
         let state = &self.cluster_state;
         checkpoint.cluster == state.cluster()
@@ -285,7 +281,6 @@ impl EventLog {
 
     /// Whether this log ends before a position, or has other events up to it. `chain` is the prefix
     /// of its chain hash.
-    #[doc(hidden)]
     pub fn lacks(&self, index: Index, chain: u32) -> bool {
         let known = self.tail.chain_at(index);
         index > self.position().index
@@ -336,7 +331,6 @@ impl EventLog {
 
     /// Like [`on_peer_position`](Self::on_peer_position), unless this node is on a ship that defers
     /// the events.
-    #[doc(hidden)]
     pub fn on_frame(&mut self, header: &Header, message: &NodeMessage, ctx: &mut Context<'_>) {
         let own = self.position().index;
         let is_from_shore = self
@@ -358,13 +352,11 @@ impl EventLog {
     }
 
     /// Sets how soon this node pulls the events of other sites.
-    #[doc(hidden)]
     pub fn set_pace(&mut self, pace: EventPace) {
         self.pull.ship.pace = pace;
     }
 
     /// On a ship: pulls the deferred events now.
-    #[doc(hidden)]
     pub fn catch_up(&mut self, ctx: &mut Context<'_>) {
         if let Some((peer, index)) = self.pull.ship.shore
             && index > self.position().index
@@ -376,7 +368,6 @@ impl EventLog {
     }
 
     /// Whether this node has requested a snapshot instead of deferred events.
-    #[doc(hidden)]
     pub fn skips_events(&self) -> bool {
         self.pull.ship.has_requested_snapshot
     }

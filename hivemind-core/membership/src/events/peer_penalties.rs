@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn penalties_get_longer_with_each_repetition_and_end_when_the_peer_helps() {
-        let mut context = TestContext::with_transmit_queue(1);
+        let mut context = TestContext::new(1);
         let mut penalties = PeerPenalties::default();
         let base = context.settings.events.distrust_period;
         let mut last = Duration::ZERO;
@@ -117,7 +117,7 @@ mod tests {
 
     #[test]
     fn an_unhelpful_peer_is_not_malicious_and_its_penalty_stays_short() {
-        let mut context = TestContext::with_transmit_queue(1);
+        let mut context = TestContext::new(1);
         let mut penalties = PeerPenalties::default();
         (0..8).for_each(|_| penalties.penalize(id(2), PeerFault::Unhelpful, &context.ctx()));
         assert!(
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn the_number_of_penalized_peers_is_limited() {
-        let mut context = TestContext::with_transmit_queue(1);
+        let mut context = TestContext::new(1);
         let mut penalties = PeerPenalties::default();
         (2..2_000)
             .for_each(|peer| penalties.penalize(id(peer), PeerFault::Malicious, &context.ctx()));

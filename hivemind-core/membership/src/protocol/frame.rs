@@ -8,7 +8,7 @@ use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-pub use crate::released::message::Frame;
+
 
 /// The protocol version of this build.
 pub const VERSION: u8 = hivemind_types::wire::PROTOCOL_VERSION;

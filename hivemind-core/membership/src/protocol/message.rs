@@ -1,5 +1,4 @@
-//! The messages between nodes, with one enum for each subsystem. These enums cannot grow: a new
-//! message is a `NodeMessage`.
+//! The messages between nodes, with one enum for each subsystem. 
 
 use std::sync::Arc;
 
@@ -21,7 +20,7 @@ use hivemind_types::wire::run::{RunId, SignedRun};
 use hivemind_types::wire::run_order::{RunQuestion, RunResponse, SignedReport, SignedStep};
 use serde::{Deserialize, Serialize};
 
-pub use crate::released::message::{ControlMessage, Message};
+
 
 /// Commands to hosts, and their results.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

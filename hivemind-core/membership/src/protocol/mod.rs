@@ -2,7 +2,7 @@
 //! [`NodeMessage`](node_message::NodeMessage), whose variant selects the subsystem.
 
 pub(crate) mod batch_verification;
-pub mod control_outcome;
+pub mod codec;
 pub mod frame;
 pub mod message;
 pub mod node_message;

@@ -29,7 +29,6 @@ use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::Event;
-use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::site::SiteName;
 use imbl::{OrdMap, OrdSet};
 
@@ -74,14 +73,11 @@ impl Sites {
         state: &ClusterState,
         ctx: &mut Context<'_>,
     ) -> Vec<ControlOperation> {
-        let own = match state.member(ctx.node) {
-            Some(own) if state.has_feature(SITES) => own,
-            _ => {
-                *self = Sites::default();
-                return Vec::new();
-            }
-        };
-        self.is_degraded = leader.is_degraded;
+        let Some(own) = state.member(ctx.node) else {
+*self = Sites::default();
+return Vec::new();
+};
+self.is_degraded = leader.is_degraded;
         if !own.is_aboard() {
             self.uplink = Uplink::default();
         } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {

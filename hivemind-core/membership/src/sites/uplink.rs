@@ -5,7 +5,9 @@
 //!
 //! | state | ends when |
 //! |---|---|
+//! | idle | the first keepalive is sent |
 //! | trying a voter | a voter responds, or [`ATTEMPTS`] keepalives get no response |
+//! | returning to a voter that was heard after an outage | the same |
 //! | connected | as many get no response or show no leader, the voter loses its vote, or the connection closes |
 //!
 //! The voters are tried in a circle, so the host finds any that it can reach. They share what they
@@ -30,13 +32,20 @@ const ATTEMPTS: usize = 3;
 /// The used members are named again after this time, in case the voter has forgotten them.
 const REPORT_INTERVAL: Duration = Duration::from_mins(30);
 
+/// Each state but the first has the voter that gets the keepalives.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Idle,
+    Trying(NodeId),
+    Returning(NodeId),
+    Connected(NodeId),
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Uplink {
-    /// The voter that gets the keepalives.
-    target: Option<NodeId>,
-    /// Whether that voter has responded.
-    is_connected: bool,
-    /// Whether its last response said that it lacks a leader.
+    state: State,
+/// Whether the last response said that the voter lacks a leader.
     is_target_degraded: bool,
     /// The number of keepalives since the last response.
     unanswered: usize,
@@ -45,8 +54,6 @@ pub(super) struct Uplink {
     leaderless: usize,
     /// Whether a voter was heard in this outage, and was tried at once.
     has_jumped: bool,
-    /// Whether that voter is still being tried.
-    is_returning: bool,
     /// When the last keepalive was sent. `None`: the next one is due at once.
     sent_at: Option<Time>,
     /// The used members that were named over the current connection, and when.
@@ -54,13 +61,16 @@ pub(super) struct Uplink {
 }
 
 impl Uplink {
-    pub(super) fn home_voter(&self) -> Option<NodeId> {
-        if self.is_connected { self.target } else { None }
-    }
+    fn target(&self) -> Option<NodeId> {
+match self.state { State::Idle => None, State::Trying(voter) | State::Returning(voter) | State::Connected(voter) => Some(voter) } }
+
+fn is_connected(&self) -> bool { matches!(self.state, State::Connected(_)) }
+
+pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Connected(voter) => Some(voter), _ => None } }
 
     /// The voter that was heard after an outage, until it responds to a keepalive or its turn ends.
     pub(super) fn returning_voter(&self) -> Option<NodeId> {
-        if self.is_returning { self.target } else { None }
+        match self.state { State::Returning(voter) => Some(voter), _ => None }
     }
 
     /// The number of voters that were tried in vain since the last response.
@@ -77,13 +87,13 @@ impl Uplink {
     ) -> Option<NodeId> {
         let now = ctx.now.time;
         let is_degraded = is_degraded || self.is_target_degraded;
-        let link = self.target.map(|voter| ctx.link(voter)).unwrap_or_default();
+        let link = self.target().map(|voter| ctx.link(voter)).unwrap_or_default();
         let pause = match self.unanswered {
             0 if is_degraded => ctx.settings.membership.keepalive_interval,
             0 => ship_keepalive_interval(ctx.settings),
             _ => RETRY + link.round_trip,
         };
-        let is_voter = self.target.is_some_and(|voter| state.is_voter(voter));
+        let is_voter = self.target().is_some_and(|voter| state.is_voter(voter));
         if is_voter
             && self
                 .sent_at
@@ -93,8 +103,8 @@ impl Uplink {
         }
         // A transfer can fill the queue of the link, which then drops keepalives.
         let is_excused =
-            self.is_connected && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
-        self.leaderless = if is_degraded && self.is_connected {
+            self.is_connected() && self.unanswered > 0 && (ctx.is_late() || link.is_busy(now));
+        self.leaderless = if is_degraded && self.is_connected() {
             self.leaderless + 1
         } else {
             0
@@ -103,9 +113,7 @@ impl Uplink {
         if is_useless
             || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS))
         {
-            self.target = self.next_voter(state, ctx.node);
-            self.is_returning = false;
-            self.is_connected = false;
+            self.state = self.next_voter(state, ctx.node).map_or(State::Idle, State::Trying);
         }
         if !is_excused {
             self.unanswered += 1;
@@ -114,16 +122,16 @@ impl Uplink {
         if cfg!(debug_assertions) {
             self.check_invariants(state);
         }
-        self.target
+        self.target()
     }
 
     fn check_invariants(&self, state: &ClusterState) {
         assert!(
-            self.target.is_none_or(|voter| state.is_voter(voter)),
+            self.target().is_none_or(|voter| state.is_voter(voter)),
             "only voters get keepalives"
         );
-        if self.is_connected {
-            assert!(self.target.is_some(), "a connection leads to a voter");
+        if self.is_connected() {
+            
             assert_eq!(
                 self.failed_voters(),
                 0,
@@ -136,7 +144,7 @@ impl Uplink {
         let voters = voters_for_ship(state, own);
         let next = voters
             .iter()
-            .position(|voter| Some(*voter) == self.target)
+            .position(|voter| Some(*voter) == self.target())
             .map_or(0, |index| index + 1);
         voters.get(next).or(voters.first()).copied()
     }
@@ -146,29 +154,28 @@ impl Uplink {
     pub(super) fn handle_frame(&mut self, voter: NodeId) {
         if self.failed_voters() > 0 && !self.has_jumped {
             self.has_jumped = true;
-            self.is_returning = true;
-            self.target = Some(voter);
+            self.state = State::Returning(voter);
             self.unanswered = self.failed_voters() * ATTEMPTS + 1;
             self.sent_at = None;
         }
     }
 
     pub(super) fn handle_ack(&mut self, voter: NodeId, is_degraded: bool) {
-        if self.target == Some(voter) {
+        if self.target() == Some(voter) {
             // An announcement may have been lost meanwhile.
-            if !self.is_connected || self.unanswered > 1 {
+            if !self.is_connected() || self.unanswered > 1 {
                 self.reported = None;
             }
-            self.is_connected = true;
+            self.state = State::Connected(voter);
             self.is_target_degraded = is_degraded;
             self.unanswered = 0;
             self.has_jumped = false;
-            self.is_returning = false;
-        } else if self.target.is_some() && !self.is_connected {
+            
+        } else if self.target().is_some() && !self.is_connected() {
             // The handshake took long. Another keepalive tells the voters which of them has the
             // last word.
             *self = Uplink {
-                target: Some(voter),
+                state: State::Trying(voter),
                 ..Uplink::default()
             };
         }
@@ -204,7 +211,7 @@ impl Uplink {
     /// Only this host can open the connection again.
     pub(super) fn handle_disconnected(&mut self, node: NodeId) {
         if self.home_voter() == Some(node) {
-            self.is_connected = false;
+            self.state = State::Trying(node);
             self.sent_at = None;
         }
     }

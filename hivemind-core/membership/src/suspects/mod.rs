@@ -22,7 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
-use hivemind_types::wire::feature::V0_1_4;
 use imbl::OrdSet;
 
 use self::reports::Reports;
@@ -94,13 +93,11 @@ impl Suspects {
             return;
         }
         self.reports.expire(state, ctx);
-        // Older versions cannot decode the list. The reports still count for problems.
-        if state.has_feature(V0_1_4) {
+        
             let mut suspects = BTreeSet::from_iter(unreported);
             suspects.retain(|node| can_be_suspect(*node, state));
             suspects.extend(self.reports.credible(state));
             self.sender.tick(suspects, state, ctx);
-        }
     }
 
     /// On a subscriber: the members whose ports it should probe.

@@ -632,13 +632,11 @@ impl Membership {
     }
 
     /// These, and the members that this node knows to be out of reach without a probe of its own.
-    #[doc(hidden)]
     pub fn out_of_reach(&self) -> &OrdSet<NodeId> {
         &self.out_of_reach
     }
 
     /// Replaces the members that are out of reach without a probe of this node.
-    #[doc(hidden)]
     pub fn set_hidden(&mut self, hidden: &OrdSet<NodeId>) {
         if self.hidden != *hidden {
             let former = std::mem::replace(&mut self.hidden, hidden.clone());
@@ -650,7 +648,6 @@ impl Membership {
     }
 
     /// The members that do not respond to the probes of this node.
-    #[doc(hidden)]
     pub fn verdicts(&self, ctx: &Context<'_>) -> FailureReport {
         failure_reporter::current_report(
             self.probes
@@ -661,7 +658,6 @@ impl Membership {
     }
 
     /// On a voter: the members of the neighborhoods that seem to have failed as a whole.
-    #[doc(hidden)]
     pub fn silent_members(&self, cluster_state: &ClusterState, ctx: &Context<'_>) -> Vec<NodeId> {
         let silent = self.neighborhood_monitor.silent_neighborhoods(ctx);
         silent

@@ -18,7 +18,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
-use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::neighborhood_monitor::MISSED_KEEPALIVES;
@@ -43,7 +42,7 @@ impl NatKeepalives {
         let former = std::mem::take(&mut self.recipients);
         if let Some(member) = state
             .member(own)
-            .filter(|member| has_keepalives(member, state))
+            .filter(|member| has_keepalives(member))
         {
             let neighbors = state
                 .neighborhood_of(own)
@@ -83,7 +82,7 @@ impl NatKeepalives {
             let behind_nat = state
                 .members()
                 .values()
-                .filter(|member| has_keepalives(member, state));
+                .filter(|member| has_keepalives(member));
             self.last_frames = behind_nat
                 .map(|member| {
                     (
@@ -102,6 +101,6 @@ impl NatKeepalives {
     }
 }
 
-fn has_keepalives(member: &MemberInfo, state: &ClusterState) -> bool {
-    member.is_behind_nat() && !(member.is_aboard() && state.has_feature(SITES))
+fn has_keepalives(member: &MemberInfo) -> bool {
+ member.is_behind_nat() && !member.is_aboard()
 }

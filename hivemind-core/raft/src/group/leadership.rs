@@ -111,8 +111,7 @@ impl<S: StateMachine> RaftGroup<S> {
 
     /// No process listens at the port of a node. If that is the leader, waiting for it is useless.
     pub fn handle_closed_port(&mut self, node: NodeId) {
-        // A voter of version 0.1.2 would ignore the early candidate, which would lose its turn.
-        if self.core.features.has_digests && !self.is_leader() && self.leader() == Some(node) {
+        if !self.is_leader() && self.leader() == Some(node) {
             self.core.raft.end_lease();
         }
     }

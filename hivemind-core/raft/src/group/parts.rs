@@ -4,20 +4,12 @@ use crate::apply::ApplyHandler;
 use crate::requests::read_index::ReadHandler;
 use crate::snapshots::SnapshotHandler;
 use crate::{
-    Backlog, ComparisonHandler, PeerFeatures, RaftGroup, Snapshots, StateMachine, StateTransfer,
+    Backlog, ComparisonHandler,  RaftGroup, Snapshots, StateMachine, StateTransfer,
     TransferHandler,
 };
 
 impl<S: StateMachine> RaftGroup<S> {
-    /// What all other voters understand. The owner sets it.
-    pub fn features(&self) -> &PeerFeatures {
-        &self.core.features
-    }
 
-    /// See [`Self::features`].
-    pub fn features_mut(&mut self) -> &mut PeerFeatures {
-        &mut self.core.features
-    }
 
     /// The committed entries that are not applied.
     pub fn backlog(&self) -> &Backlog<S> {

@@ -25,15 +25,6 @@ use crate::{
     RaftWrite, RepairCounts, StateMachine,
 };
 
-/// What all other voters understand. During an upgrade, they may run an earlier version.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct PeerFeatures {
-    /// Whether they know the messages for catch-up and repair, and keep large frames in order.
-    pub has_peer_messages: bool,
-    /// Whether the feature `v0-1-3` is on. Then the other voters can take digests, and know the
-    /// other messages of that version.
-    pub has_digests: bool,
-}
 
 pub(crate) struct GroupCore<S: StateMachine> {
     pub(crate) id: GroupId,
@@ -48,7 +39,6 @@ pub(crate) struct GroupCore<S: StateMachine> {
     pub(crate) members: Members,
     pub(crate) contacts: Contacts,
     pub(crate) forwarders: Forwarders,
-    pub(crate) features: PeerFeatures,
     pub(crate) outputs: VecDeque<GroupOutput<S>>,
     pub(crate) differing_state: Option<Box<DifferingState<S>>>,
     pub(crate) repair_counts: RepairCounts,
@@ -79,7 +69,6 @@ impl<S: StateMachine> GroupCore<S> {
             members: Members::default(),
             contacts: Contacts::new(now),
             forwarders: Forwarders::default(),
-            features: PeerFeatures::default(),
             outputs: VecDeque::new(),
             differing_state: None,
             repair_counts: RepairCounts::default(),
@@ -207,10 +196,6 @@ impl<S: StateMachine> GroupCore<S> {
         for RaftMessage { to, content } in messages {
             let (channel, message) = match content {
                 RaftMessageBody::Raft(bytes) => (Channel::Ordered, GroupMessage::Raft(bytes)),
-                // Released versions neither keep the order of such frames, nor wait long for one.
-                RaftMessageBody::Bulk(bytes) if !self.features.has_peer_messages => {
-                    (Channel::Ordered, GroupMessage::Raft(bytes))
-                }
                 RaftMessageBody::Bulk(bytes) => (Channel::Bulk, GroupMessage::Raft(bytes)),
                 RaftMessageBody::SnapshotChunk(chunk) => {
                     (Channel::Bulk, GroupMessage::SnapshotChunk(chunk))

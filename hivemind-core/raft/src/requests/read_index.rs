@@ -76,8 +76,7 @@ impl<S: StateMachine> ReadHandler<'_, S> {
         if self.core.raft.is_leader() {
             return self.start_round(id, witness, ctx);
         }
-        // Version 0.1.2 refuses a request with a term.
-        let witnessed = if self.core.features.has_digests && id.node == self.core.node {
+        let witnessed = if id.node == self.core.node {
             self.core.raft.witnessed_request(leader, id)
         } else {
             None

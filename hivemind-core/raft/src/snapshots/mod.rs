@@ -575,10 +575,9 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         }
         match self.core.raft.leader() {
             Some(leader) if leader == self.core.node => self.core.provide_entry(after),
-            Some(leader) if self.core.features.has_peer_messages => {
-                S::request_entry(self.core.id, leader, after, ctx)
-            }
-            _ => {}
+            Some(leader) => {
+                S::request_entry(self.core.id, leader, after, ctx) }
+None => {}
         }
     }
 

@@ -28,8 +28,6 @@ pub enum TransferPlan {
 pub enum CatchUpProof {
     /// It compares digests.
     Digests,
-    /// It fetches and compares all data, because the leader may not know digests.
-    Contents,
     /// Its state has come from the same leader, and has not changed since.
     Earlier,
 }

@@ -9,7 +9,7 @@ use hivemind_types::ids::{GroupId, Index, NodeId, ProposalId};
 use hivemind_types::internal::ReadError;
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::command::Proposal;
+use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -174,4 +174,19 @@ pub enum NotApplied {
     TooLarge { bytes: usize, limit: usize },
     /// The proposal may be applied later, or not at all.
     Unknown,
+}
+
+impl From<NotApplied> for Outcome {
+    fn from(reason: NotApplied) -> Outcome {
+        match reason {
+            NotApplied::NoLeader => Outcome::Refused(Refusal::Degraded),
+            NotApplied::Busy => Outcome::Refused(Refusal::Busy),
+            NotApplied::TooLarge { bytes, limit } => {
+                Outcome::Refused(Refusal::Invalid {
+                    reason: format!("the command has {bytes} bytes, more than {limit}"),
+                })
+            }
+            NotApplied::Unknown => Outcome::OutcomeUnknown,
+        }
+    }
 }

@@ -215,8 +215,8 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    fn new(mut group: RaftGroup<Numbers>, host: Host) -> Self {
-        group.features_mut().has_digests = true;
+    fn new(group: RaftGroup<Numbers>, host: Host) -> Self {
+        
         Node {
             group,
             host,

@@ -227,7 +227,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
         receiver.files.pause();
         receiver.index = offer.index();
 
-        let can_catch_up = self.core.features.has_peer_messages && !receiver.has_mismatch;
+        let can_catch_up =  !receiver.has_mismatch;
         let plan = self
             .core
             .state
@@ -264,11 +264,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
             .is_some_and(|receiver| receiver.proven == Some(own))
         {
             CatchUpProof::Earlier
-        } else if self.core.features.has_digests {
-            CatchUpProof::Digests
-        } else {
-            CatchUpProof::Contents
-        }
+        } else { CatchUpProof::Digests }
     }
 
     /// Call this after each message of a transfer, and at each tick.

@@ -11,8 +11,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_membership::context::Context;
-use hivemind_membership::protocol::frame::Channel;
-use hivemind_membership::protocol::message::GroupMessage;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::batching::Batching;
@@ -23,7 +21,6 @@ use super::message::{
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
 use crate::ids::{NodeId, ProposalId, RequestId};
-use crate::node_message::NodeMessage;
 use crate::node_message::channel::{Lane, Query, Request, Status};
 use crate::raft::client::NextCheck;
 use crate::raft::request_numbers::number_at;
@@ -163,7 +160,7 @@ impl Reads {
             self.poll_from(0, voters, ctx);
         } else if let Some((first, since)) = self.first_new {
             match self.batching.end(since) {
-                end if end > now && voters.have_channel => self.batching_end.set(end, ctx),
+                end if end > now  => self.batching_end.set(end, ctx),
                 _ => self.poll_from(first, voters, ctx),
             }
         }
@@ -213,7 +210,7 @@ impl Reads {
             },
         ) in self.open.range_mut(first..)
         {
-            let can_request_status = voters.have_channel && delivery.voter != Some(ctx.node);
+            let can_request_status =  delivery.voter != Some(ctx.node);
             let step = if delivery.due_at <= now {
                 delivery.next_step(can_request_status, ctx)
             } else {
@@ -246,7 +243,7 @@ impl Reads {
                         // An early status request is cheap, but watchers would cause one for each
                         // query.
                         let requests_status_soon =
-                            query.is_linearizable && voters.have_channel && voter != ctx.node;
+                            query.is_linearizable  && voter != ctx.node;
                         delivery.on_sent(
                             voter,
                             if requests_status_soon {
@@ -300,31 +297,6 @@ impl Reads {
                     .into_iter()
                     .map(|(number, query)| ReadOutput::Ask(own_id(number, ctx), query)),
             );
-        }
-        if !voters.have_channel {
-            for (
-                number,
-                Query {
-                    request,
-                    is_linearizable,
-                },
-            ) in queries
-            {
-                let message = GroupMessage::Query {
-                    id: own_id(number, ctx),
-                    query: request,
-                    is_linearizable,
-                };
-                ctx.transmit(
-                    voter,
-                    Channel::Ordered,
-                    NodeMessage::Group {
-                        group: voters.group,
-                        message,
-                    },
-                );
-            }
-            return;
         }
         if queries.iter().any(|(_, query)| query.is_linearizable) {
             self.batching.on_sent(ctx.now.time);

@@ -48,8 +48,6 @@ impl VoterChoice {
 pub(crate) struct Voters<'a> {
     pub(crate) group: GroupId,
     pub(crate) members: &'a OrdMap<NodeId, VotingStatus>,
-    /// Whether the voters know batches and status requests.
-    pub(crate) have_channel: bool,
     /// Whether this node is a voter or learner.
     pub(crate) has_replica: bool,
     /// Whether it also has contact with the group, and can apply its entries.

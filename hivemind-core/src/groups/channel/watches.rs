@@ -131,7 +131,7 @@ impl Watches {
         // Aboard, bytes cost nothing, and short waits notice a failed voter sooner.
         let is_ashore = voter == home_voter || !ctx.link(voter).round_trip.is_zero();
         if !is_ashore
-            || !voters.have_channel
+            
             || voters.has_replica
             || self.watches.len() >= MAX_WATCHES
         {

@@ -16,7 +16,6 @@ use crate::node_message::comparison::ComparisonStatus;
 use crate::node_message::copy_report::{CopyProgress, CopyReport};
 use crate::problem::ProblemKind;
 use crate::time::Time;
-use crate::wire::feature;
 
 /// The state of a group on one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -170,7 +169,7 @@ impl<'a> Overview<'a> {
         for (id, group) in self.groups {
             let is_missing = id.is_state_machine()
                 && group.is_unused()
-                && cluster_state.has_feature(feature::V0_1_3);
+                && cluster_state.has_passed_gate();
             if id.is_created_region()
                 || is_missing
                 || group.failure_kind() == Some(FailureKind::Stopped)

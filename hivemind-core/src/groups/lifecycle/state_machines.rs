@@ -2,7 +2,7 @@
 //!
 //! The region of a state machine gets another group with each recovery, so drivers use its
 //! [fixed id](GroupId::of_state_machine). While this node knows no such region, it has an installed
-//! group with that id: the *fixed group*. That has data only without the feature `v0-1-3`.
+//! group with that id: the *fixed group*. That has data only in a cluster of version 0.1.2.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -97,8 +97,9 @@ impl Groups {
 
     /// Whether this is the fixed group of a state machine that the cluster does not have.
     pub(crate) fn is_missing(&self, id: GroupId) -> bool {
-        // Without the feature, a new voter cannot tell that from a leader that is late.
-        self.is_unused(id) && self.environment.access_rules.has_feature(feature::V0_1_3)
+        // Before the gate, a new voter cannot tell that from a leader that is late.
+        let rules = &self.environment.access_rules;
+self.is_unused(id) && feature::GATED.iter().all(|name| rules.has_feature(name))
     }
 
     /// Lets each fixed id stand for the region of its state machine. Call this after the groups of

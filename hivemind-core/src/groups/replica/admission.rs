@@ -125,7 +125,7 @@ impl Admission {
                     }
                     refusals.push((
                         index,
-                        version_refusal(required, state.version(), group.features().has_digests),
+                        version_refusal(required, state.version()),
                     ));
                     continue;
                 }
@@ -197,14 +197,9 @@ fn may_repeat_entry<D: ReplicatedData>(
         .any(|entry| entry.id.counter == proposal.id.counter)
 }
 
-fn version_refusal(required: u32, current: u32, can_rise: bool) -> GroupOutcome {
-    let advice = if can_rise {
-        "run the new program on all its voters"
-    } else {
-        "finish the upgrade of the cluster to hivemind 0.1.3"
-    };
-    let text = format!(
-        "the command needs version {required} of the state machine, which has version {current}; first {advice}"
+fn version_refusal(required: u32, current: u32) -> GroupOutcome {
+let text = format!(
+        "the command needs version {required} of the state machine, which has version {current}; first run the new program on all its voters"
     );
     GroupOutcome::Denied {
         result: text.into(),

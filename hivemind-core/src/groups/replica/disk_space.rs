@@ -24,7 +24,6 @@ use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::PeerMessage;
 use crate::time::Time;
-use crate::wire::feature::{RECORDS_3, SITES};
 
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// A report counts for this long.
@@ -98,13 +97,6 @@ pub(super) struct DiskSpace {
     reports: BTreeMap<NodeId, (FreeSpace, Time)>,
 }
 
-/// Whether all voters understand the reports of a shortage, and the request for leadership that
-/// follows.
-fn may_report_shortage(rules: &AccessRules, ctx: &Context<'_>) -> bool {
-    rules.has_feature(RECORDS_3)
-        && rules.has_feature(SITES)
-        && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites)
-}
 
 fn other_voters<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
     let mut voters = group
@@ -151,7 +143,6 @@ impl DiskSpace {
         &mut self,
         id: GroupId,
         group: &RaftGroup<ReplicatedState<D>>,
-        rules: &AccessRules,
         ctx: &mut Context<'_>,
     ) {
         let now = ctx.now.time;
@@ -171,7 +162,7 @@ impl DiskSpace {
 
         // The end of a shortage is reported too.
         let was_or_is_short = before.level != Level::Ample || self.situation.level != Level::Ample;
-        let is_about_shortage = was_or_is_short && may_report_shortage(rules, ctx);
+        let is_about_shortage = was_or_is_short && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites);
         let is_due = now.since(self.reported_at) >= REPORT_INTERVAL
             || (is_about_shortage && before != self.situation);
         if !is_due || (group.is_leader() && !is_about_shortage) {
@@ -220,12 +211,11 @@ impl DiskSpace {
     pub(super) fn awaits_successor<D: ReplicatedData>(
         &self,
         group: &RaftGroup<ReplicatedState<D>>,
-        rules: &AccessRules,
         ctx: &Context<'_>,
     ) -> bool {
         if self.own.level() == Level::Ample
             || !self.has_just_changed(group, ctx)
-            || !may_report_shortage(rules, ctx)
+            || ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites)
         {
             return false;
         }

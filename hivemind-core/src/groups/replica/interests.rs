@@ -91,7 +91,7 @@ impl Interests {
         // An application sees its own state change without any query. So its followers stay silent,
         // and get everything at once.
         if !id.has_records()
-            || !group.features().has_digests
+            
             || group.is_leader()
             || !group.is_voter_or_learner()
         {

@@ -21,7 +21,6 @@ use crate::injected_bug::InjectedBug;
 use crate::node_message::PeerMessage;
 use crate::time::Time;
 use crate::wire::event::VotingStatus;
-use crate::wire::feature;
 
 /// The time between two requests for a snapshot, or two attempts to hand over.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -67,7 +66,6 @@ fn others<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<
 /// Call this before each tick, in which the region may begin a file.
 pub(super) fn choose_checksums<D: ReplicatedData>(
     group: &mut RaftGroup<ReplicatedState<D>>,
-    rules: &AccessRules,
     ctx: &Context<'_>,
 ) {
     let Some(region) = group.region_mut() else {
@@ -75,7 +73,7 @@ pub(super) fn choose_checksums<D: ReplicatedData>(
     };
     if ctx.settings.has_bug(InjectedBug::UnboundChecksums) {
         assume_intact_files(region);
-    } else if rules.has_feature(feature::V0_1_3) {
+    } else {
         allow_bound_files(region);
     }
 }
@@ -117,7 +115,7 @@ impl Repairs {
                 reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter)
             });
         }
-        let may_ask = group.features().has_peer_messages && group.is_voter_or_learner();
+        let may_ask =  group.is_voter_or_learner();
         if let Some(region) = group.region_mut()
             && may_ask
         {
@@ -251,10 +249,6 @@ impl Repairs {
         now: Time,
     ) -> Option<Vec<u8>> {
         let region = group.state()?.region()?;
-        // Without peer messages, the other voters were not asked for the records.
-        if !group.features().has_peer_messages {
-            return None;
-        }
         self.repair.loss_command(region, situation(group, now))
     }
 

@@ -48,7 +48,6 @@ use crate::node_message::comparison::ComparisonMessage;
 use crate::time::{Now, Timestamp};
 use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
-use crate::wire::feature;
 
 /// How often the leader compares its data with the members of the cluster, in milliseconds.
 const MEMBERSHIP_ROUND_MS: u64 = 250;
@@ -291,7 +290,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         ctx: &mut Context<'_>,
     ) {
         let Some(group) = &mut self.group else { return };
-        repairs::choose_checksums(group, &self.admission.rules, ctx);
+        repairs::choose_checksums(group, ctx);
         if group.loss().is_some() && raft_members.keys().eq([&group.node()]) {
             group.continue_after_loss(|state| state.begin_generation(1), ctx);
         }
@@ -329,7 +328,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let rules = &self.admission.rules;
         self.disk_space
             .measure(group, self.files.as_deref(), self.admission.is_disk_full);
-        self.disk_space.report(self.id, group, rules, ctx);
+        self.disk_space.report(self.id, group, ctx);
         let free_space_of_others = self.disk_space.free_space_of_others(group, ctx);
         group.set_room_of_others(free_space_of_others);
         if group.is_leader()
@@ -530,7 +529,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         // The maintenance would delete history for which the next leader has free space.
         if self
             .disk_space
-            .awaits_successor(group, &self.admission.rules, ctx)
+            .awaits_successor(group, ctx)
         {
             return;
         }
@@ -815,23 +814,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             awaits_successor: false,
             awaits_version: false,
         };
-        if let Some(group) = self
-            .group
-            .as_mut()
-            .filter(|group| !group.features().has_peer_messages)
-        {
-            group.features_mut().has_peer_messages = rules.has_feature(feature::RECORDS_3);
         }
-        if let Some(group) = self
-            .group
-            .as_mut()
-            .filter(|group| !group.features().has_digests)
-        {
-            group.features_mut().has_digests = rules.has_feature(feature::V0_1_3);
-        }
-    }
 
-    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
+fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
         if self.orderly_stop.ignores(&input) {
             return self.give_up(input.requester());
         }
@@ -934,7 +919,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
                         );
                         self.admission.awaits_successor =
                             self.disk_space
-                                .awaits_successor(group, &self.admission.rules, ctx);
+                                .awaits_successor(group, ctx);
                         self.admission.awaits_version =
                             self.versions.delays_commands(group, ctx.now.time);
                         self.interests.on_proposed(&proposal.command, group);

@@ -71,10 +71,6 @@ fn others<D: ReplicatedData>(state: &ReplicatedState<D>, own: NodeId) -> BTreeSe
     .collect()
 }
 
-/// Version 0.1.2 would take an entry of the history for a command.
-fn is_enabled<D: ReplicatedData>(group: &Group<D>) -> bool {
-    D::RUNS_PROGRAM && group.features().has_digests
-}
 
 impl Versions {
     pub(super) fn on_announcement(&mut self, from: NodeId, version: u32, now: Time) {
@@ -100,7 +96,7 @@ impl Versions {
         group: &mut Group<D>,
         ctx: &mut Context<'_>,
     ) {
-        if !is_enabled(group) {
+        if !D::RUNS_PROGRAM {
             return;
         }
         self.announce(id, group, ctx);
@@ -134,7 +130,7 @@ impl Versions {
         group: &mut Group<D>,
         ctx: &mut Context<'_>,
     ) {
-        debug_assert!(is_enabled(group), "all voters know such entries");
+        
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(
@@ -246,7 +242,7 @@ impl Versions {
         let Some(state) = group.state() else {
             return false;
         };
-        is_enabled(group)
+        D::RUNS_PROGRAM
             && state.version() < D::VERSION
             && self
                 .first_led_at

@@ -104,7 +104,7 @@ impl Task {
         let Some(mut start) = self.start.take() else {
             return;
         };
-        let mut out = Outbox::default();
+        let mut out = std::mem::take(&mut self.out);
         let mut timers = std::mem::take(&mut self.timers);
         let mut ctx = Context {
             now: start.now,
@@ -183,7 +183,7 @@ impl LentReplica {
                 inputs: VecDeque::new(),
                 start: None,
                 out: Outbox::default(),
-                timers: Timers::with_transmit_queue(),
+                timers: Timers::default(),
                 panic: None,
             })
             .into(),
@@ -236,7 +236,7 @@ impl LentReplica {
             .iter()
             .for_each(|input| task.replica.give_up(input.requester()));
         task.out = Outbox::default();
-        task.timers = Timers::with_transmit_queue();
+        task.timers = Timers::default();
         self.status = self.wait().status();
         self.waiting_bytes = 0;
     }
@@ -316,10 +316,8 @@ impl LentReplica {
         // Unlike a store, a swap makes the result of that job visible.
         self.has_job_ended.swap(false, Ordering::AcqRel);
         let mut task = self.task.take().expect("it is back");
-        for transmit in task.timers.transmits.take() {
-            ctx.transmit_to(transmit.to, transmit.channel, transmit.message);
-        }
-        ctx.out.reports.append(&mut task.out.reports);
+        ctx.out.transmits.append(&mut task.out.transmits);
+ctx.out.reports.append(&mut task.out.reports);
         ctx.timers.append(&mut task.timers);
         self.access_rules.set_time(ctx.now.wall);
         task.replica

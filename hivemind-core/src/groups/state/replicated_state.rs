@@ -96,12 +96,6 @@ impl Replication {
     }
 }
 
-/// What precedes the data in the snapshot of a group without commands and voters.
-pub(crate) fn empty_snapshot() -> Vec<u8> {
-    let mut bytes = vec![FIRST_VERSION];
-    codec::encode_into(&Replication::new(BTreeSet::new()), &mut bytes);
-    bytes
-}
 
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
 struct Skipped;

@@ -26,7 +26,6 @@ use crate::ids::{Index, Position, PublicKey};
 use crate::injected_bug::InjectedBug;
 use crate::node_message::{ForkMessage, NodeMessage};
 use crate::time::Time;
-use crate::wire::feature::V0_1_4;
 
 /// The time for each step. A voter that is only behind usually catches up within it.
 const STEP_TIME: Duration = Duration::from_secs(3);
@@ -79,7 +78,7 @@ impl ForkMonitor {
             && !header.from.is_none()
             && self.claims.len() < MAX_CLAIMS
             && state.is_voter(ctx.node)
-            && state.has_feature(V0_1_4)
+            
         {
             self.claims.entry(Some(peer)).or_insert(Claim {
                 index: header.index,

@@ -6,7 +6,6 @@ use crate::machine::Machine;
 impl Machine {
     /// The hosts without contact to the voters since the CA was replaced, by name. Empty unless
     /// this node is a voter or learner.
-    #[doc(hidden)]
     pub fn hosts_without_current_ca(&self) -> Vec<NodeName> {
         let Some(control) = &self.control else {
             return Vec::new();

@@ -27,8 +27,7 @@ use crate::wire::region::RegionName;
 use crate::wire::run::RunReport;
 use crate::wire::run_order::{OutputChunk, RunQuestion};
 
-/// Something that happened to a node. An [`Input`](crate::machine::Input) converts to it with
-/// `From`.
+/// Something that happened to a node.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum MachineInput {
@@ -68,7 +67,6 @@ pub enum MachineInput {
     },
     /// The machine of a peer has reported that no process listens at its port. See
     /// `internal::overdue_leaders`.
-    #[doc(hidden)]
     PortClosed {
         /// The key of the peer.
         peer: PublicKey,
@@ -132,7 +130,6 @@ pub enum MachineInput {
     },
     /// The driver has read the Raft logs and snapshots of the running node. It repeats that until
     /// it finds no damage.
-    #[doc(hidden)]
     LogsChecked {
         /// The groups with a damaged file.
         damaged: BTreeSet<GroupId>,
@@ -141,7 +138,6 @@ pub enum MachineInput {
     },
     /// The driver has got more of a source of the view. The machine waits only for the sources that
     /// the first inputs name.
-    #[doc(hidden)]
     SourceChanged {
         /// A source that the driver supplies.
         source: Source,
@@ -163,7 +159,6 @@ pub enum MachineInput {
     RoleSettingsChanged,
     /// The driver has tried the ports of silent hosts. Without this input, clients do not keep
     /// their instances.
-    #[doc(hidden)]
     #[doc(alias = "probe")]
     PortsTried(std::sync::Arc<hivemind_types::internal::PortProbes>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
@@ -239,7 +234,6 @@ pub enum MachineInput {
         findings: Vec<Finding>,
     },
     /// The same, with ids, subjects and severities.
-    #[doc(hidden)]
     DriverSymptoms {
         /// All that is wrong now.
         symptoms: Vec<Symptom>,
@@ -291,12 +285,10 @@ pub enum MachineInput {
     /// The node is about to stop. The state machines of applications store their states, and do not
     /// continue afterwards. Regions flush their deferred entries. The driver goes on until
     /// `internal::is_ready_to_stop`.
-    #[doc(hidden)]
     PrepareStop,
     /// Asks the leader of a region or of the control plane to compare the replicas now. It obeys
     /// the voters of the group and of the cluster. The request can be lost. A survey shows the
     /// result.
-    #[doc(hidden)]
     CompareCopies {
         /// The Raft group.
         group: GroupId,
@@ -332,7 +324,6 @@ pub enum MachineInput {
     },
     /// Like [`MachineInput::PlanRegionRecovery`], with a backup as the copy. The node must have its
     /// files of records.
-    #[doc(hidden)]
     PlanRegionRestore {
         /// The region and its data.
         backup: Box<RegionBackup>,
@@ -340,7 +331,6 @@ pub enum MachineInput {
         others: Vec<HostCopies>,
     },
     /// Sends a message about the backup of a region. It can be lost.
-    #[doc(hidden)]
     SendBackup(BackupMessage),
     /// Deletes a copy of a region, unless the cluster uses it. Returns
     /// [`InputAnswer::RegionCopyDeleted`].
@@ -366,6 +356,5 @@ pub enum InputAnswer {
     /// Whether the copy existed, and was not in use.
     RegionCopyDeleted(bool),
     /// The received frame has this message for the driver. Its sender has permission to send it.
-    #[doc(hidden)]
     Backup(BackupMessage),
 }

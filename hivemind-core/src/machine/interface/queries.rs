@@ -58,7 +58,6 @@ impl Queries<'_> {
 
     /// The keys of the gone ephemeral hosts with this name, by their join tokens. `None` unless
     /// this node is a voter.
-    #[doc(hidden)]
     pub fn gone_hosts(&self, name: &NodeName) -> Option<OrdMap<PublicKey, PublicKey>> {
         Some(self.control?.state()?.admission.gone_hosts.named(name))
     }
@@ -100,7 +99,6 @@ impl Queries<'_> {
     }
 
     /// The member with this key, as far as this node knows.
-    #[doc(hidden)]
     pub fn member_with(&self, key: &PublicKey) -> Option<&MemberInfo> {
         Some(self.event_log?.cluster_state().member_by_key(key)?)
     }

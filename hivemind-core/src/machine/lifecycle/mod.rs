@@ -1,7 +1,7 @@
 //! Starts a node, and takes it through the phases of its membership and through upgrades.
 
 mod features;
-mod legacy_groups;
+mod founders;
 mod periodic_checks;
 mod phases;
 pub(super) mod prebuilt_cluster;

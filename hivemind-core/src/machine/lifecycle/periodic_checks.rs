@@ -19,7 +19,6 @@ use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase};
 use crate::time::Now;
 use crate::wire::control_operation::ControlOperation;
-use crate::wire::feature;
 
 impl Machine {
     /// Repeats what must be known to the cluster about this node, and schedules the next check.
@@ -100,7 +99,7 @@ impl Machine {
                 );
             }
         }
-        if let Some(operation) = self.legacy_groups().start_missing(is_pending) {
+        if let Some(operation) = self.founded_groups().start_missing(is_pending) {
             self.propose(operation, ProposalOrigin::Node);
         }
         if !is_pending {
@@ -156,10 +155,6 @@ fn clock_correction(
 /// waits for a host.
 fn declaration(node: NodeId, log: Option<&EventLog>, groups: &Groups) -> Option<ControlOperation> {
     let state = log?.cluster_state();
-    // Older versions cannot decode the operation.
-    if !state.has_feature(feature::V0_1_3) {
-        return None;
-    }
     let names = match state.new_declaration(node, groups.programs()) {
         Some(changed) => changed,
         None if state.held_state_machine_for(node).is_some() => groups.programs(),

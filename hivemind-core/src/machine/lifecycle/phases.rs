@@ -8,11 +8,11 @@ use hivemind_membership::context::Report;
 use hivemind_membership::context::links::{ship_keepalive_interval, voters_for_ship};
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
-use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use hivemind_membership::protocol::frame::Header;
 use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_membership::storage::Identity;
 
+use crate::wire::command::{Outcome, Refusal};
 use crate::cluster_state::ClusterState;
 use crate::copies::RegionCopies;
 use crate::ids::{GroupId, NodeId, PublicKey};
@@ -24,7 +24,7 @@ use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
 use crate::view::ViewChanges;
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{self, MAX_LACKING};
+use crate::wire::feature::{MAX_LACKING};
 
 impl Machine {
     /// Handles the response to a request to join, to resume or to resync.
@@ -67,7 +67,7 @@ impl Machine {
             Some(AdmissionOutput::Left) => self.halt_as_left(),
             Some(AdmissionOutput::Rejoin) => self.rejoin(),
             Some(AdmissionOutput::Refused(refusal)) => {
-                self.halt(HaltReason::Refused(refusal.into()))
+                self.halt(HaltReason::Refused(refusal))
             }
             Some(AdmissionOutput::DuplicateId { node }) => {
                 self.halt(HaltReason::DuplicateIdentity { node })
@@ -156,9 +156,6 @@ impl Machine {
         }
         if let Some(control) = &mut self.control {
             control.handle_view(log.cluster_state());
-            if log.cluster_state().has_feature(feature::V0_1_3) {
-                control.enable_comparison();
-            }
         }
         self.groups.set_cluster_state(log.cluster_state());
         self.with_copies(RegionCopies::update_regions);
@@ -185,7 +182,7 @@ impl Machine {
             self.completeness.synced_from = Some(log.position().index);
         }
         if log.cluster_state().is_aboard(self.node())
-            && log.cluster_state().has_feature(feature::SITES)
+            
             && self.sites.home_voter().is_none()
         {
             self.timers.links.first_voter = voters_for_ship(log.cluster_state(), self.node())
@@ -240,7 +237,7 @@ impl Machine {
         let is_missing = !features.is_empty();
         if is_missing {
             self.halt(HaltReason::Refused(
-                ControlRefusal::MissingFeatures { features }.into(),
+                Refusal::MissingFeatures { features }.into(),
             ));
         }
         is_missing
@@ -332,7 +329,7 @@ impl Machine {
     pub(crate) fn halt_as_left(&mut self) {
         if let Some(position) = self.event_log.as_ref().map(EventLog::position) {
             for proposal in self.requests.take_proposals(|tag| tag.ends_membership) {
-                self.deliver_outcome(proposal.tag.origin, ControlOutcome::Committed { position });
+                self.deliver_outcome(proposal.tag.origin, Outcome::Committed { position });
             }
         }
         self.halt(HaltReason::Left);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_membership::admission::Admission;
-use hivemind_membership::admission::own_membership::{NodeProfile, declared_features};
+use hivemind_membership::admission::own_membership::{NodeProfile};
 use hivemind_membership::configs::Configs;
 use hivemind_membership::context::timers::Timers;
 use hivemind_membership::context::{Outbox, Report};
@@ -35,7 +35,6 @@ use crate::role::{InstalledRole, InstalledRoles};
 use crate::settings::Settings;
 use crate::time::Now;
 use crate::view::ViewChanges;
-use crate::wire::feature::SITES;
 use crate::wire::grants::Grants;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionName;
@@ -156,14 +155,8 @@ fn first_member(profile: &NodeProfile, key: PublicKey, settings: &Settings) -> M
         first_joined: Default::default(),
         roles: profile.roles.clone(),
         voter_eligible: profile.voter_eligible,
-        features: declared_features(
-            settings,
-            settings
-                .features
-                .iter()
-                .any(|feature| feature.as_str() == SITES),
-        ),
-        is_drained: false,
+        features: settings.features.clone(),
+is_drained: false,
         drain_reason: None,
         grants: Grants::everything(),
         joined: Index(0),
@@ -241,7 +234,7 @@ impl Machine {
             boot,
             identity,
             copies: RegionCopies::new(raft_logs),
-            timers: Timers::with_transmit_queue(),
+            timers: Timers::default(),
             out: Outbox::default(),
             effects: Default::default(),
             membership: Membership::new(),
@@ -506,7 +499,7 @@ impl Machine {
         if !self.start_control_plane(raft_log) {
             return false;
         }
-        self.awaits_founders = self.legacy_groups().comes_from_old_version();
+        self.awaits_founders = self.founded_groups().comes_from_old_version();
         if self.awaits_founders {
             return self.resume_as_voter();
         }

@@ -128,7 +128,7 @@ impl BackupSource {
     ///
     /// # Errors
     /// [`ReadError`]: a region is damaged on this node. Its repair begins automatically.
-    pub fn try_encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
+    pub fn encode_with_files(mut self) -> Result<(Backup, Vec<Arc<dyn File>>), ReadError> {
         let mut files = BTreeMap::new();
         for encoder in self.groups.values_mut() {
             files.extend(
@@ -141,20 +141,6 @@ impl BackupSource {
         Ok((self.encode_snapshots(), files.into_values().collect()))
     }
 
-    /// Like [`BackupSource::try_encode_with_files`], with the files as they are on this node.
-    #[deprecated(
-        since = "0.1.2",
-        note = "its files contain removed records; use `try_encode_with_files`"
-    )]
-    pub fn encode_with_files(mut self) -> (Backup, Vec<Arc<dyn File>>) {
-        let backup = self.encode_snapshots();
-        let files = backup
-            .files()
-            .iter()
-            .filter_map(|id| self.files.as_ref()?.get(id))
-            .collect();
-        (backup, files)
-    }
 
     /// Leaves out a state machine whose application panics.
     fn encode_snapshots(&mut self) -> Backup {
@@ -527,7 +513,7 @@ impl DecodedBackup {
             .copied()
             .filter(|group| regions.contains_key(group))
             .collect();
-        let refused = |refusal| RestoreError::Refused(Refusal::from(refusal));
+        let refused = RestoreError::Refused;
         let (node, mut state) = self
             .state
             .restore(voter, now, recovery, (new_ca, &copied))

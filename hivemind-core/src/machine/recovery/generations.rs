@@ -20,12 +20,12 @@ use hivemind_membership::admission::own_membership::can_postpone_recovery;
 use hivemind_membership::context::{DropReason, Report};
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
-use hivemind_membership::protocol::control_outcome::ControlOutcome;
 use hivemind_membership::storage::{
     Identity, RecoveredRaftLog, RecoveredVoter, Write, replace_log,
 };
 
 use super::recovery_notice::{notice_of_follower, notice_of_voter, voter_name};
+use crate::wire::command::{Outcome};
 use crate::ids::{GroupId, PublicKey, RequestId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::frames::peer_table::PeerTable;
@@ -339,7 +339,7 @@ impl Machine {
             .requests
             .take_proposals(|tag| matches!(tag.origin, ProposalOrigin::Joiner { .. }))
         {
-            self.deliver_outcome(proposal.tag.origin, ControlOutcome::OutcomeUnknown);
+            self.deliver_outcome(proposal.tag.origin, Outcome::OutcomeUnknown);
         }
     }
 

@@ -2,7 +2,7 @@
 //! backup.
 
 pub(crate) mod backup;
-pub(crate) mod backup_outline;
+
 mod damaged_logs;
 mod generations;
 pub(crate) mod offline_backup;

@@ -1,8 +1,8 @@
 //! Accepts proposals for the control plane, and delivers their outcomes.
 
 use hivemind_membership::events::EventLog;
-use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
+use crate::wire::command::{Outcome, Refusal};
 use crate::ids::{GroupId, ProposalId, PublicKey, RequestId};
 use crate::machine::{Machine, Phase, Reply};
 use crate::raft::client::{Attempts, GroupClient, ProposalStatus};
@@ -68,19 +68,19 @@ impl Machine {
         let is_hopeless = matches!(origin, ProposalOrigin::Driver(_))
             && self.condition_monitor.condition().degraded;
         if self.phase != Phase::Member || is_hopeless {
-            self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Degraded));
+            self.deliver_outcome(origin, Outcome::Refused(Refusal::Degraded));
             return;
         }
         let cluster_state = self.event_log.as_ref().map(EventLog::cluster_state);
         if let Some(Err(refusal)) =
-            cluster_state.map(|state| state.require_feature(command.required_feature()))
+            cluster_state.map(|state| state.require_features_of(&command))
         {
-            self.deliver_outcome(origin, ControlOutcome::Refused(refusal.into()));
+            self.deliver_outcome(origin, Outcome::Refused(refusal));
             return;
         }
         // From here on, encoding must not fail.
         if let Err(refusal) = hivemind_types::internal::check_encoding(&command) {
-            self.deliver_outcome(origin, ControlOutcome::Refused(refusal.into()));
+            self.deliver_outcome(origin, Outcome::Refused(refusal));
             return;
         }
         let own = self.node();
@@ -99,7 +99,7 @@ impl Machine {
             .propose(command, tag, is_repeatable, &mut context!(self))
             .is_err()
         {
-            self.deliver_outcome(origin, ControlOutcome::Refused(ControlRefusal::Busy));
+            self.deliver_outcome(origin, Outcome::Refused(Refusal::Busy));
             return;
         }
         if ends_membership {
@@ -112,7 +112,7 @@ impl Machine {
     }
 
     /// Handles the outcome of a proposal of this node. Temporary refusals are retried.
-    pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: ControlOutcome) {
+    pub(crate) fn on_outcome(&mut self, id: ProposalId, outcome: Outcome) {
         let is_degraded = self.condition_monitor.condition().degraded;
         // A candidate may have become a learner without knowing it yet. Another attempt may then be
         // in the log.
@@ -122,30 +122,30 @@ impl Machine {
             .and_then(|log| log.cluster_state().member(id.node));
         let is_candidate = self.profile.voter_eligible || own.is_some_and(|own| own.voter_eligible);
         let status = |attempts: &Attempts| match &outcome {
-            ControlOutcome::Committed { .. } => ProposalStatus::Final,
-            ControlOutcome::OutcomeUnknown => ProposalStatus::Unknown,
-            ControlOutcome::Refused(ControlRefusal::Degraded) if !is_degraded => {
+            Outcome::Committed { .. } => ProposalStatus::Final,
+            Outcome::OutcomeUnknown => ProposalStatus::Unknown,
+            Outcome::Refused(Refusal::Degraded) if !is_degraded => {
                 ProposalStatus::Retry
             }
-            ControlOutcome::Refused(ControlRefusal::NotAVoter)
+            Outcome::Refused(Refusal::NotAVoter)
                 if !attempts.sent_as_voter && !is_candidate =>
             {
                 ProposalStatus::Final
             }
             // The refusal applies to this attempt only. An earlier one may be in the log.
-            ControlOutcome::Refused(refusal)
+            Outcome::Refused(refusal)
                 if attempts.may_be_appended && refusal.is_temporary() =>
             {
                 ProposalStatus::Retry
             }
-            ControlOutcome::Refused(_) => ProposalStatus::Final,
+            Outcome::Refused(_) => ProposalStatus::Final,
         };
         let Some(pending) = self.requests.on_outcome(id, status, &mut context!(self)) else {
             return;
         };
         let ends_membership = pending.tag.ends_membership;
-        let has_left = ends_membership && matches!(outcome, ControlOutcome::Committed { .. });
-        if ends_membership && matches!(outcome, ControlOutcome::Refused(_)) {
+        let has_left = ends_membership && matches!(outcome, Outcome::Committed { .. });
+        if ends_membership && matches!(outcome, Outcome::Refused(_)) {
             self.admission.on_leave_refused();
         }
         if let Some(log) = &self.event_log {
@@ -172,16 +172,16 @@ impl Machine {
     }
 
     /// Passes the outcome of a proposal to its origin.
-    pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: ControlOutcome) {
+    pub(crate) fn deliver_outcome(&mut self, origin: ProposalOrigin, outcome: Outcome) {
         match origin {
             ProposalOrigin::Driver(request) => {
-                self.effects.reply(request, Reply::Proposed(outcome.into()))
+                self.effects.reply(request, Reply::Proposed(outcome))
             }
             ProposalOrigin::Role { role, request } => self.notify_roles(
                 Some(role),
                 RoleEvent::Outcome {
                     request,
-                    outcome: &outcome.into(),
+                    outcome: &outcome,
                 },
             ),
             ProposalOrigin::Joiner { peer, nonce } => {
@@ -194,7 +194,7 @@ impl Machine {
                 );
             }
             ProposalOrigin::Node => {
-                if let ControlOutcome::Refused(refusal) = outcome {
+                if let Outcome::Refused(refusal) = outcome {
                     self.admission
                         .on_announcement_refused(refusal, self.now.time);
                 }
@@ -211,9 +211,9 @@ impl Machine {
                 self.admission.on_leave_refused();
             }
             let outcome = if may_be_appended {
-                ControlOutcome::OutcomeUnknown
+                Outcome::OutcomeUnknown
             } else {
-                ControlOutcome::Refused(ControlRefusal::Degraded)
+                Outcome::Refused(Refusal::Degraded)
             };
             self.deliver_outcome(pending.tag.origin, outcome);
         }

@@ -24,7 +24,6 @@ use crate::machine::{Machine, Phase};
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::regions::GLOBAL;
-use crate::wire::feature;
 
 /// The reads of surveys have counters from this value on. The middle bits number the survey, and
 /// the lowest bits number the read.
@@ -81,14 +80,9 @@ impl Survey {
         ctx: &mut Context<'_>,
     ) {
         let Some(state) = state else { return };
-        if state.has_feature(feature::V0_1_3) {
             for &(group, node) in &self.pending {
                 ComparisonMessage::StatusWanted { survey: id.0 }.send(group, node, ctx);
             }
-        }
-        if !state.has_feature(feature::RECORDS_3) {
-            return;
-        }
         self.pending_reports = self
             .pending
             .iter()

@@ -9,7 +9,6 @@ use crate::ids::NodeId;
 use crate::node_message::NodeMessage;
 use crate::node_message::backup::{BackupMessage, BackupTransfer};
 use crate::view::View;
-use crate::wire::feature::V0_1_3;
 
 /// Sends, checks and forwards the messages of backups.
 #[derive(Debug, Default)]
@@ -25,10 +24,6 @@ impl BackupRelay {
 
     /// Sends a message of the driver.
     pub(crate) fn send(message: BackupMessage, view: &View, ctx: &mut Context<'_>) {
-        // Older versions cannot decode the message.
-        if !view.cluster_state.has_feature(V0_1_3) {
-            return;
-        }
         let home_voter = view
             .home_voter_of(message.transfer.host)
             .filter(|voter| *voter != view.node);

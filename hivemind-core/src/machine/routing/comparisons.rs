@@ -15,7 +15,6 @@ use crate::node_message::comparison::{
     ComparisonFinding, ComparisonMessage, ComparisonStatus, CopyChoice,
 };
 use crate::regions::GLOBAL;
-use crate::wire::feature;
 use crate::wire::recovery::Recovery;
 
 /// Counts the scrubs of the logs on disk, which the driver runs with each requested comparison.
@@ -120,11 +119,7 @@ pub(crate) struct ComparisonRouter<'a> {
 impl ComparisonRouter<'_> {
     /// See [`MachineInput::CompareCopies`](crate::machine::MachineInput::CompareCopies).
     pub(crate) fn request(&mut self, group: GroupId, trusted: Option<CopyChoice>) {
-        // Older versions cannot decode the request.
-        let Some(state) = self
-            .state
-            .filter(|state| state.has_feature(feature::V0_1_3))
-        else {
+        let Some(state) = self.state else {
             return;
         };
         for host in hosts_of(group, state) {

@@ -211,7 +211,7 @@ impl Machine {
         };
         let control = if self.control.is_none() {
             ControlPart::None
-        } else if self.legacy_groups().comes_from_old_version() {
+        } else if self.founded_groups().comes_from_old_version() {
             ControlPart::FromOldVersion
         } else {
             ControlPart::Running

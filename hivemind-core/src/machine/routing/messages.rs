@@ -2,10 +2,10 @@
 
 use hivemind_membership::context::DropReason;
 use hivemind_membership::control::ControlPlane;
-use hivemind_membership::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use hivemind_membership::protocol::message::MembershipMessage;
 
 use super::outputs::gossip_peers;
+use crate::wire::command::{Outcome, Refusal};
 use crate::groups::Incoming;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
@@ -235,15 +235,15 @@ fn could_decide(message: &ControlGroupMessage) -> Option<(ProposalId, bool)> {
         ControlGroupMessage::Outcome {
             id,
             outcome:
-                ControlOutcome::Refused(ControlRefusal::Degraded | ControlRefusal::Busy)
-                | ControlOutcome::OutcomeUnknown,
+                Outcome::Refused(Refusal::Degraded | Refusal::Busy)
+                | Outcome::OutcomeUnknown,
         }
         | ControlGroupMessage::ReadIndexResponse {
             id, index: None, ..
         } => Some((*id, false)),
         ControlGroupMessage::Outcome {
             id,
-            outcome: ControlOutcome::Committed { .. } | ControlOutcome::Refused(_),
+            outcome: Outcome::Committed { .. } | Outcome::Refused(_),
         } => Some((*id, true)),
         _ => None,
     }

@@ -98,7 +98,7 @@ impl Machine {
             self.route_groups_output(output);
             progress = true;
         }
-        for message in self.timers.transmits.take() {
+        for message in std::mem::take(&mut self.out.transmits) {
             progress = true;
             match message.to {
                 Recipient::Node(node) if node == self.node() => {

@@ -74,7 +74,7 @@ impl Machine {
                 }
             }
             for (request, command) in requests.propose {
-                self.propose(command.into(), ProposalOrigin::Role { role, request });
+                self.propose(command, ProposalOrigin::Role { role, request });
             }
         }
     }

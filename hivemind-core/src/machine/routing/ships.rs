@@ -16,7 +16,6 @@ use crate::ids::NodeId;
 use crate::machine::{Machine, Phase, cluster_context};
 use crate::node_message::ship::ShipMessage;
 use crate::view::View;
-use crate::wire::feature::V0_1_3;
 
 /// Gives a machine the rule for the parts of configs that ships use. Without one, they use all. On
 /// a ship, `services` limits the node to the services of other sites with these labels. Call this
@@ -126,12 +125,10 @@ impl ShipRouter<'_> {
                     .collect(),
             );
         }
-        if state.has_feature(V0_1_3) {
             if members.is_some() {
                 pace = EventPace::Deferred;
             }
             self.sites.report_use(members, state, &mut self.ctx);
-        }
         log.set_pace(pace);
         // After a restart, readers wait until this node has caught up.
         if self.configs.take_need_for_events() || self.is_stale {

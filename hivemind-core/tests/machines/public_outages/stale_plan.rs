@@ -10,9 +10,9 @@
 //! never deletes a config: only a newer one from the same host replaces it, or the end of the
 //! host's membership.
 
-use hivemind_core::frame::Frame;
 use hivemind_core::ids::NodeName;
-use hivemind_core::message::{ConfigsMessage, Message};
+use hivemind_core::message::{ConfigsMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
 
 use super::super::network::{CapturedFrame, Network};
 use super::{cluster, seconds};
@@ -23,12 +23,10 @@ fn sent_configs(net: &mut Network, action: impl FnOnce(&mut Network)) -> Vec<Cap
     action(net);
     let captured = net.captured.take().expect("it was set above");
     let has_config = |captured: &CapturedFrame| {
-        let Some(Frame { message, .. }) = captured.released() else {
-            return false;
-        };
+        let NodeFrame { message, .. } = captured.decoded();
         matches!(
             message,
-            Message::Configs(ConfigsMessage::Offer { .. } | ConfigsMessage::Batch { .. })
+            NodeMessage::Configs(ConfigsMessage::Offer { .. } | ConfigsMessage::Batch { .. })
         )
     };
     captured.into_iter().filter(has_config).collect()

@@ -13,7 +13,6 @@ use crate::ids::{NodeId, NodeName, PublicKey};
 use crate::time::Timestamp;
 use crate::wire::access::AdmissionChange;
 use crate::wire::event::{Event, LeaveReason};
-use crate::wire::feature::HOSTS_2;
 use crate::wire::member_info::MemberInfo;
 
 /// The maximum number of hosts that are remembered. A further one displaces the host with the
@@ -133,7 +132,7 @@ impl ClusterState {
 
     /// Follows an event. Call this before the event changes the members.
     pub(super) fn update_absent_hosts(&mut self, event: &Event, time: Timestamp) {
-        if !self.is_full() || !self.has_feature(HOSTS_2) {
+        if !self.is_full() || !self.keeps_absent_hosts() {
             return;
         }
         match event {

@@ -10,9 +10,7 @@ use super::{ClusterState, MAX_LISTED_MEMBERS, MemberList, Neighborhood, Scope};
 use crate::ids::{GroupId, Index, NeighborhoodId, NodeId};
 use crate::time::Timestamp;
 use crate::wire::event::{Event, EventDetail, LogEvent, VotingStatus};
-use crate::wire::feature::{
-    CREDENTIALS_2, FeatureName, MAX_FEATURES, REGION_COPIES, SITES, V0_1_3,
-};
+use crate::wire::feature::{FeatureName, MAX_FEATURES};
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::{RegionInfo, RegionName};
 
@@ -95,24 +93,24 @@ impl ClusterState {
             (
                 Event::MemberUpdated { member, .. },
                 Some(EventDetail::StateMachinesDeclared(names)),
-            ) if self.has_feature(V0_1_3) => {
+            ) if self.has_rules_of_0_1_3() => {
                 return self.state_machines_declared(member.node, names);
             }
             (
                 Event::MemberUpdated { member, .. },
                 Some(EventDetail::DatacenterDeclared(datacenter)),
-            ) if self.has_feature(V0_1_3) => {
+            ) if self.has_rules_of_0_1_3() => {
                 self.datacenter_declared(member.key, datacenter);
                 return Some(());
             }
             (Event::FeatureEnabled { .. }, Some(EventDetail::TimeAwayChanged { site, time }))
-                if self.has_feature(V0_1_3) =>
+                if self.has_rules_of_0_1_3() =>
             {
                 self.time_away_changed(site, *time);
                 return Some(());
             }
             (Event::RestartOverdue { node }, Some(EventDetail::Dormant { .. }))
-                if self.has_feature(V0_1_3) =>
+                if self.has_rules_of_0_1_3() =>
             {
                 return self.member_failed_in_site(*node, event, time);
             }
@@ -123,7 +121,7 @@ impl ClusterState {
                     members,
                 },
                 Some(EventDetail::StateMachineAdopted),
-            ) if self.has_feature(V0_1_3) => {
+            ) if self.has_rules_of_0_1_3() => {
                 self.begin_to_follow(*group, region);
                 return self.region_changed(*group, region, members);
             }
@@ -196,7 +194,7 @@ impl ClusterState {
             Event::EpochAdvanced { number, floor } => self.epoch_advanced(*number, *floor),
             // Without the feature, the encoded state would lose the detail.
             Event::CredentialsChanged(_)
-                if detail.is_some() && !self.has_feature(CREDENTIALS_2) =>
+                if detail.is_some() && !self.keeps_credential_terms() =>
             {
                 None
             }
@@ -377,7 +375,7 @@ impl ClusterState {
         if self.neighborhoods.contains_key(&into) {
             return None;
         }
-        if moved.is_empty() && self.has_feature(SITES) {
+        if moved.is_empty() && self.keeps_sites() {
             if self.is_full() {
                 self.neighborhoods.insert(
                     into,
@@ -487,7 +485,7 @@ impl ClusterState {
         );
         // A recovered cluster takes over groups of earlier generations.
         let is_adopted =
-            group.generation() < self.epoch().generation && self.has_feature(REGION_COPIES);
+            group.generation() < self.epoch().generation && self.keeps_region_history();
         let is_new = group > self.last_region || is_adopted;
         let is_unique = self.region(&region.name).is_none() && self.has_room_for(group);
         let are_known = region
@@ -529,11 +527,10 @@ impl ClusterState {
             .members
             .values()
             .all(|member| member.features.contains(feature));
-        let is_new =
-            self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
-        if feature.as_str() == REGION_COPIES {
-            self.begin_to_remember_deletions();
-        }
+        let kept_history = self.keeps_region_history();
+let is_new = self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
+        if !kept_history && self.keeps_region_history() {
+ self.begin_to_remember_deletions(); }
         (supported && is_new).then_some(())
     }
 

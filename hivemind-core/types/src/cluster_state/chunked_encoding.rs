@@ -12,7 +12,6 @@ use super::ClusterState;
 use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::access::CredentialId;
 use crate::wire::codec;
-use crate::wire::feature::{CREDENTIALS_2, HOSTS_2, SITES, TIMING, V0_1_3};
 
 /// The part of a cluster state that is encoded next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -113,19 +112,19 @@ impl ClusterState {
                     into,
                     |entry, into| put(&entry, into),
                 );
-                if last.is_none() && self.has_feature(CREDENTIALS_2) {
+                if last.is_none() && self.keeps_credential_terms() {
                     put(&self.credentials.additions, into);
                 }
-                if last.is_none() && self.has_feature(TIMING) {
+                if last.is_none() && self.keeps_ties() {
                     put(&(self.timing, &self.ties), into);
                 }
-                if last.is_none() && self.has_feature(HOSTS_2) {
+                if last.is_none() && self.keeps_absent_hosts() {
                     put(&self.absent, into);
                 }
-                if last.is_none() && self.has_feature(SITES) {
+                if last.is_none() && self.keeps_sites() {
                     put(&self.leader_sites, into);
                 }
-                if last.is_none() && self.has_feature(V0_1_3) {
+                if last.is_none() && self.has_rules_of_0_1_3() {
                     put(
                         &(&self.state_machines, &self.times_away, &self.datacenters),
                         into,

@@ -164,7 +164,6 @@ impl CredentialTable {
 
     /// The credential whose queued events a secret still delivers, although its overlap is over.
     /// Their host may have been away since before the rotation.
-    #[doc(hidden)]
     pub fn find_rotated(&self, hash: &Digest256, now: Timestamp) -> Option<CredentialId> {
         let (known, status) = self.find(hash, now)?;
         let delivers = status == SecretStatus::Replaced

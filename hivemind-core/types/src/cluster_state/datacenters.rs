@@ -25,7 +25,6 @@ struct Declaration {
 
 impl ClusterState {
     /// The last declaration of the host with this key.
-    #[doc(hidden)]
     pub fn declared_datacenter(&self, key: &PublicKey) -> Option<&HostDatacenter> {
         self.datacenters
             .by_key
@@ -35,7 +34,6 @@ impl ClusterState {
 
     /// A host whose first join is later than this has joined a cluster with declarations. `None` if
     /// there are none.
-    #[doc(hidden)]
     pub fn datacenters_since(&self) -> Option<Index> {
         self.datacenters
             .by_key
@@ -45,7 +43,6 @@ impl ClusterState {
     }
 
     /// A cheap test that no host has declared a datacenter since `other` was cloned.
-    #[doc(hidden)]
     pub fn shares_datacenters(&self, other: &ClusterState) -> bool {
         self.datacenters.by_key.ptr_eq(&other.datacenters.by_key)
     }

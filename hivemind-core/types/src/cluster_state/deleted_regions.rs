@@ -7,7 +7,6 @@ use imbl::OrdMap;
 
 use super::ClusterState;
 use crate::ids::GroupId;
-use crate::wire::feature;
 use crate::wire::region::{RegionInfo, RegionName};
 
 /// The maximum number of names to remember. Replicas of regions that were deleted earlier are set
@@ -18,7 +17,7 @@ const MAX_NAMES: usize = 256;
 const DELETED_SIZE: u8 = 0;
 
 /// For each name, the last Raft group that any region had when the region of this name was deleted.
-/// Empty until the feature [`feature::REGION_COPIES`] is enabled.
+/// Empty until the feature `region-copies` is enabled.
 ///
 /// The region `global` is never deleted. Its entry stands for the names that are not remembered:
 /// any group up to this one may belong to a deleted region.
@@ -58,7 +57,7 @@ impl ClusterState {
     }
 
     pub(super) fn remember_deleted_region(&mut self, name: &RegionName) {
-        if !self.has_feature(feature::REGION_COPIES) {
+        if !self.keeps_region_history() {
             return;
         }
         let deleted = &mut self.deleted_regions.0;

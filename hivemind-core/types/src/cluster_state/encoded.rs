@@ -35,9 +35,7 @@ use crate::ids::{ClusterId, GroupId, Index, NeighborhoodId, NodeId, Position, Pu
 use crate::time::Timestamp;
 use crate::wire::access::{Credential, CredentialId, MAX_CREDENTIALS};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{
-    CREDENTIALS_2, FeatureName, HOSTS_2, MAX_FEATURES, SITES, TIMING, V0_1_3,
-};
+use crate::wire::feature::{FeatureName, MAX_FEATURES};
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::recovery::SignedRecovery;
@@ -100,28 +98,26 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let additions = [CREDENTIALS_2, TIMING, HOSTS_2, SITES, V0_1_3]
-            .into_iter()
-            .filter(|feature| self.has_feature(feature))
+        let additions = [self.keeps_credential_terms(), self.keeps_ties(), self.keeps_absent_hosts(), self.keeps_sites(), self.has_rules_of_0_1_3()].into_iter().filter(|is_kept| *is_kept)
             .count();
         if additions == 0 {
             return encoded.serialize(serializer);
         }
         let mut parts = serializer.serialize_tuple(1 + additions)?;
         parts.serialize_element(&encoded)?;
-        if self.has_feature(CREDENTIALS_2) {
+        if self.keeps_credential_terms() {
             parts.serialize_element(&self.credentials.additions)?;
         }
-        if self.has_feature(TIMING) {
+        if self.keeps_ties() {
             parts.serialize_element(&(self.timing, &self.ties))?;
         }
-        if self.has_feature(HOSTS_2) {
+        if self.keeps_absent_hosts() {
             parts.serialize_element(&self.absent)?;
         }
-        if self.has_feature(SITES) {
+        if self.keeps_sites() {
             parts.serialize_element(&self.leader_sites)?;
         }
-        if self.has_feature(V0_1_3) {
+        if self.has_rules_of_0_1_3() {
             parts.serialize_element(&(
                 &self.state_machines,
                 &self.times_away,
@@ -164,29 +160,29 @@ impl<'de> Visitor<'de> for StateVisitor {
             .next_element()?
             .ok_or_else(|| A::Error::invalid_length(0, &self))?;
         let mut state = ClusterState::try_from(encoded).map_err(A::Error::custom)?;
-        if state.has_feature(CREDENTIALS_2) {
+        if state.keeps_credential_terms() {
             state.credentials.additions = parts
                 .next_element()?
                 .ok_or_else(|| A::Error::invalid_length(1, &self))?;
         }
-        if state.has_feature(TIMING) {
+        if state.keeps_ties() {
             let (timing, ties) = parts
                 .next_element()?
                 .ok_or_else(|| A::Error::invalid_length(2, &self))?;
             state.timing = timing;
             state.ties = ties;
         }
-        if state.has_feature(HOSTS_2) {
+        if state.keeps_absent_hosts() {
             state.absent = parts
                 .next_element()?
                 .ok_or_else(|| A::Error::invalid_length(3, &self))?;
         }
-        if state.has_feature(SITES) {
+        if state.keeps_sites() {
             state.leader_sites = parts
                 .next_element()?
                 .ok_or_else(|| A::Error::invalid_length(4, &self))?;
         }
-        if state.has_feature(V0_1_3) {
+        if state.has_rules_of_0_1_3() {
             let (state_machines, times_away, datacenters) = parts
                 .next_element()?
                 .ok_or_else(|| A::Error::invalid_length(5, &self))?;

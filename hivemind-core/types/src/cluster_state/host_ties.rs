@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 use super::ClusterState;
 use crate::ids::{Index, NodeId, NodeName, PublicKey};
 use crate::wire::event::{Event, EventDetail, LeaveReason};
-use crate::wire::feature::TIMING;
 use crate::wire::imbl_serde;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::timing::{Reboot, Timing};
@@ -115,7 +114,7 @@ impl ClusterState {
     pub fn stays_when_down(&self, node: NodeId) -> bool {
         let is_in_region = || self.regions.values().any(|region| region.has_member(node));
         self.raft_members.contains_key(&node)
-            || (self.has_feature(TIMING) && is_in_region() && !self.is_lost_voter(node))
+            || (self.keeps_ties() && is_in_region() && !self.is_lost_voter(node))
     }
 
     /// The last ids of the hosts that are down, and still have their sessions and bound entries.
@@ -181,7 +180,7 @@ impl ClusterState {
 
     /// Follows an event. Call this before the event changes the members.
     pub(super) fn update_ties(&mut self, event: &Event) {
-        if !self.is_full() || !self.has_feature(TIMING) {
+        if !self.is_full() || !self.keeps_ties() {
             return;
         }
         let index = self.position.index.next();
@@ -228,7 +227,7 @@ impl ClusterState {
         detail: &EventDetail,
     ) -> Option<()> {
         // Without the feature, the encoded state would lose the detail.
-        if !self.has_feature(TIMING) {
+        if !self.keeps_ties() {
             return None;
         }
         let index = self.position.index.next();

@@ -22,8 +22,9 @@ mod injected_bug;
 mod local_knowledge;
 mod local_regions;
 mod node_id_set;
-mod outline;
+
 mod region_sites;
+mod replay;
 mod sites;
 mod slice;
 mod state_machines;
@@ -580,7 +581,7 @@ impl ClusterState {
     fn has_capacity_for_list(&self, list: &MemberList) -> bool {
         let is_of_region =
             matches!(list, MemberList::Role(role) if RegionName::of_role(role).is_some());
-        let limit = if is_of_region && self.has_feature(feature::V0_1_3) {
+        let limit = if is_of_region && self.has_rules_of_0_1_3() {
             MAX_MEMBER_LISTS / 2
         } else {
             MAX_MEMBER_LISTS
@@ -660,7 +661,7 @@ impl ClusterState {
             .region(name)
             .is_none_or(|(known, _)| known.is_state_machine() == group.is_state_machine());
         // Version 0.1.2 would take a state machine for records.
-        let is_understood = !group.is_state_machine() || self.has_feature(feature::V0_1_3);
+        let is_understood = !group.is_state_machine() || self.has_rules_of_0_1_3();
         is_earlier
             && is_latest
             && is_unused
@@ -740,30 +741,7 @@ impl ClusterState {
         feature::GATED.iter().all(|name| self.has_feature(name))
     }
 
-    /// The number of hosts that the cluster can admit.
-    pub fn max_enrolled(&self) -> usize {
-        crate::wire::access::MAX_ENROLLED
-            * if self.has_feature(feature::MANY_HOSTS) {
-                2
-            } else {
-                1
-            }
-    }
 
-    /// Refuses a command if its feature is not enabled, because other members may not know the
-    /// command.
-    ///
-    /// # Errors
-    /// [`Refusal::FeatureDisabled`].
-    pub fn require_feature(&self, name: Option<&'static str>) -> Result<(), Refusal> {
-        match name
-            .and_then(|name| FeatureName::new(name).ok())
-            .filter(|feature| !self.features.contains(feature))
-        {
-            Some(feature) => Err(Refusal::FeatureDisabled { feature }),
-            None => Ok(()),
-        }
-    }
 
     /// The enabled features that are not in `supported`.
     pub fn lacking<'a>(

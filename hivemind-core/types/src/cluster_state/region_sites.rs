@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use super::ClusterState;
 use crate::ids::NodeId;
 use crate::wire::command::Refusal;
-use crate::wire::feature::SITES;
 use crate::wire::imbl_serde;
 use crate::wire::region::{RegionInfo, RegionName};
 use crate::wire::site::SiteName;
@@ -42,7 +41,7 @@ impl ClusterState {
         name: &RegionName,
         site: Option<&SiteName>,
     ) -> Result<(), Refusal> {
-        self.require_feature(Some(SITES))?;
+        
         let sites: BTreeSet<&str> = if name.is_global() {
             self.eligible()
                 .filter_map(|node| self.site_of(node))
@@ -86,7 +85,6 @@ impl ClusterState {
 
     /// The [hosts](Self::hosts_of_region) of each region, with one pass over the members for all
     /// regions of records.
-    #[doc(hidden)]
     pub fn hosts_of_regions(&self) -> BTreeMap<&RegionName, BTreeSet<NodeId>> {
         let mut hosts: BTreeMap<&RegionName, BTreeSet<NodeId>> = self
             .record_regions()
@@ -138,7 +136,7 @@ impl ClusterState {
         site: Option<&SiteName>,
     ) -> Option<()> {
         // Without the feature, the encoded state would lose the change.
-        if !self.has_feature(SITES) || !self.has_region(region) {
+        if !self.keeps_sites() || !self.has_region(region) {
             return None;
         }
         match site {

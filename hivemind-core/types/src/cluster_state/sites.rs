@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::{CUT_OFF, ClusterState, Neighborhood, Scope};
 use crate::ids::{NeighborhoodId, NodeId};
-use crate::wire::feature::{SITES, V0_1_3};
 use crate::wire::member_info::MemberInfo;
 
 impl ClusterState {
@@ -24,12 +23,8 @@ impl ClusterState {
         &'a self,
         site: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
-        let members = if site.is_some() && self.has_feature(SITES) {
-            Some(self.members.values())
-        } else {
-            None
-        };
-        members
+        let members = site.map(|_| self.members.values());
+members
             .into_iter()
             .flatten()
             .filter(move |member| member.is_subscriber() && member.site() == site)
@@ -44,7 +39,6 @@ impl ClusterState {
             && member
                 .site()
                 .is_some_and(|site| self.site_of(owner) == Some(site))
-            && self.has_feature(SITES)
     }
 
     /// Whether a member is in scope, and
@@ -106,7 +100,7 @@ impl ClusterState {
             return false;
         }
         // Any other member with this mark has just lost its vote, and is about to be removed.
-        self.has_feature(V0_1_3) && self.site_of(node).is_some() && !self.is_lost_voter(node)
+        self.has_rules_of_0_1_3() && self.site_of(node).is_some() && !self.is_lost_voter(node)
     }
 
     /// The number of members that are not known to be [dormant](Self::is_dormant).

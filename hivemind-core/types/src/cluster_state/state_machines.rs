@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 
 use super::ClusterState;
 use crate::ids::{GroupId, NodeId};
-use crate::wire::feature::V0_1_3;
 use crate::wire::imbl_serde;
 use crate::wire::region::{
     MAX_CLUSTER_REGIONS, MAX_REGION_VOTERS, MAX_REGIONS, MAX_STATE_MACHINES, RegionInfo, RegionName,
@@ -55,7 +54,6 @@ impl ClusterState {
     }
 
     /// The state machines that members have installed, once for each member.
-    #[doc(hidden)]
     pub fn installed_state_machines(&self) -> impl Iterator<Item = &RegionName> {
         self.state_machines.installed.values().flatten()
     }
@@ -70,7 +68,6 @@ impl ClusterState {
     }
 
     /// The number of voters that a region should have now. Only for a complete state.
-    #[doc(hidden)]
     pub fn wanted_size(&self, region: &RegionInfo) -> u8 {
         if !self.state_machines.following.contains_key(&region.name) {
             return region.size;
@@ -92,7 +89,6 @@ impl ClusterState {
 
     /// The voters of the cluster, if a state machine should have exactly these. Only for a complete
     /// state.
-    #[doc(hidden)]
     pub fn shared_voters(&self, region: &RegionInfo) -> Option<BTreeSet<NodeId>> {
         let name = &region.name;
         if !self.state_machines.following.contains_key(name)
@@ -109,7 +105,6 @@ impl ClusterState {
 
     /// What the cluster must note about a member that has installed these state machines. `None` if
     /// it knows that already.
-    #[doc(hidden)]
     pub fn new_declaration(
         &self,
         node: NodeId,
@@ -133,7 +128,6 @@ impl ClusterState {
 
     /// A state machine whose replica waits on a daemon for its first voter, and that a member can
     /// run.
-    #[doc(hidden)]
     pub fn held_state_machine_for(&self, node: NodeId) -> Option<GroupId> {
         let is_held =
             |region: &RegionInfo| region.recovered_from.is_some() && region.reported.is_empty();
@@ -145,7 +139,6 @@ impl ClusterState {
     }
 
     /// Whether a group is the same Raft group that its state machine had before it became a region.
-    #[doc(hidden)]
     pub fn continues_fixed_group(&self, group: GroupId) -> bool {
         // A recovery of the cluster gives another history to each group with the voters of the
         // control plane.
@@ -158,13 +151,11 @@ impl ClusterState {
     }
 
     /// Like [`ClusterState::next_region`], for a state machine.
-    #[doc(hidden)]
     pub fn next_state_machine(&self) -> Option<GroupId> {
         self.next_region().map(GroupId::for_state_machine)
     }
 
     /// Whether the cluster can have another region with the content of this group.
-    #[doc(hidden)]
     #[doc(alias = "capacity")]
     pub fn has_room_for(&self, group: GroupId) -> bool {
         let of_records = self.record_regions().count();
@@ -177,24 +168,20 @@ impl ClusterState {
     }
 
     /// The number of regions with the content of this group that operators can create.
-    #[doc(hidden)]
     pub fn limit_for(&self, group: GroupId) -> usize {
         if group.is_state_machine() {
             MAX_STATE_MACHINES
-        } else if self.has_feature(V0_1_3) {
+        } else if self.has_rules_of_0_1_3() {
             MAX_CLUSTER_REGIONS
         } else {
             MAX_REGIONS
         }
     }
 
-    /// Gives a new cluster a state machine of its first member, if it has the feature for that.
-    #[doc(hidden)]
+    /// Gives a new cluster a state machine of its first member.
     pub fn add_first_state_machine(&mut self, name: RegionName) {
-        if !self.has_feature(V0_1_3) {
-            return;
-        }
-        let group = self
+if !self.has_rules_of_0_1_3() { return; }
+let group = self
             .next_state_machine()
             .expect("a new cluster has all ids");
         assert!(

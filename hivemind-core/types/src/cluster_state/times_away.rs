@@ -6,7 +6,6 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::ClusterState;
-use crate::wire::feature::{HOSTS_2, SITES, V0_1_3};
 use crate::wire::imbl_serde;
 use crate::wire::site::SiteName;
 
@@ -23,19 +22,13 @@ pub(super) struct TimesAway {
 }
 
 impl ClusterState {
-    /// What a time away needs. Without `hosts-2`, the state does not know since when a ship is
-    /// away.
-    #[doc(hidden)]
-    pub const TIME_AWAY_FEATURES: [&'static str; 3] = [HOSTS_2, SITES, V0_1_3];
 
     /// The allowed times away, in every scope. A ship can get one before its first host joins.
-    #[doc(hidden)]
     pub fn times_away(&self) -> &OrdMap<SiteName, Duration> {
         &self.times_away.by_site
     }
 
     /// The allowed time away of the ship with this name.
-    #[doc(hidden)]
     pub fn time_away(&self, site: &str) -> Option<Duration> {
         self.times_away().get(&SiteName::new(site).ok()?).copied()
     }
@@ -44,7 +37,6 @@ impl ClusterState {
     ///
     /// # Errors
     /// The reason: the site is not a ship, or a limit is reached.
-    #[doc(hidden)]
     pub fn check_time_away(&self, site: &SiteName, time: Duration) -> Result<(), String> {
         if time.is_zero() {
             return Ok(());

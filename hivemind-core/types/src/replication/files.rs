@@ -29,34 +29,17 @@ impl fmt::Display for FileId {
     }
 }
 
-const DAMAGED: &str = "a file of records is damaged or missing: ";
-const FAILED: &str = "a file of records cannot be read or written: ";
 
 /// Why a file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum FileError {
     /// Its content is lost.
-    #[error("{DAMAGED}{0}")]
+    #[error("a file of records is damaged or missing: {0}")]
     Damaged(FileId),
     /// The operating system has reported this error. The content may be intact.
-    #[error("{FAILED}{0}")]
+    #[error("a file of records cannot be read or written: {0}")]
     Failed(String),
-}
-
-impl FileError {
-    /// Unwinds with the text of this error.
-    #[deprecated(since = "0.1.2", note = "reads return a `ReadError`")]
-    pub fn unwind(self) -> ! {
-        std::panic::resume_unwind(Box::new(self.to_string()))
-    }
-
-    /// If the text of a caught panic is from [`FileError::unwind`]: whether the file is damaged.
-    #[deprecated(since = "0.1.2", note = "reads return a `ReadError`")]
-    pub fn is_damage(panic: &str) -> Option<bool> {
-        (panic.starts_with(DAMAGED) || panic.starts_with(FAILED))
-            .then(|| panic.starts_with(DAMAGED))
-    }
 }
 
 /// Why a region cannot read some of its data. A disk is at fault.

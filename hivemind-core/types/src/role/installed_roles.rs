@@ -121,7 +121,6 @@ impl InstalledRoles {
 
     /// When the next update is due, if updates are at least `interval` apart. A lone change is due
     /// at once, and the next changes share an update.
-    #[doc(hidden)]
     pub fn next_update(&self, now: Time, interval: Duration) -> Time {
         self.updated_at.map_or(now, |last| now.max(last + interval))
     }

@@ -25,7 +25,8 @@ pub use settings::{RoleSettings, Setting, SettingError, SettingValue, parse_addr
 
 use crate::ids::RequestId;
 use crate::view::{View, ViewChanges};
-use crate::wire::command::{Command, Outcome};
+use crate::wire::command::{Outcome};
+use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Event;
 use crate::wire::host_config::Section;
 pub use crate::wire::member_info::RoleSpec;
@@ -87,7 +88,7 @@ pub struct RoleRequests {
     /// The sections to publish.
     pub publish: Vec<Section>,
     /// The commands to propose.
-    pub propose: Vec<(RequestId, Command)>,
+    pub propose: Vec<(RequestId, ControlOperation)>,
 }
 
 impl RoleRequests {
@@ -99,7 +100,7 @@ impl RoleRequests {
 
     /// Proposes a command. [`RoleEvent::Outcome`] returns the outcome under the same `request`,
     /// which the role chooses.
-    pub fn propose(&mut self, request: RequestId, command: Command) {
+    pub fn propose(&mut self, request: RequestId, command: ControlOperation) {
         self.propose.push((request, command));
     }
 }

@@ -2,9 +2,9 @@
 #![allow(missing_docs, clippy::unwrap_used, reason = "test code")]
 
 pub mod fixture;
-mod released_format;
+mod format;
 mod sampler;
 pub mod seeds;
 
-pub use released_format::Format;
+pub use format::Format;
 pub use sampler::Sampler;

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::access::NodePermissions;
 use super::member_info::MAX_ROLES;
 use crate::ids::{NodeId, ProposalId, PublicKey};
-pub use crate::released::command::Command;
-pub use crate::released::refusal::{Outcome, Refusal};
+pub use super::refusal::{Outcome, Refusal};
+use super::control_operation::ControlOperation;
 use crate::time::Timestamp;
 
 /// The nodes from which the leader accepts a command.
@@ -30,9 +30,9 @@ pub enum AllowedProposers {
 /// An operator's decision about a member's vote, which overrides the automatic choice of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VoterOverride {
-    /// It is always a voter, after [`Command::AddVoter`].
+    /// It is always a voter, after [`ControlOperation::AddVoter`].
     Always,
-    /// It is never a voter, after [`Command::RemoveVoter`].
+    /// It is never a voter, after [`ControlOperation::RemoveVoter`].
     Never,
 }
 
@@ -41,12 +41,12 @@ pub const MAX_TOKEN_TTL: Duration = Duration::from_secs(366 * 24 * 3600);
 /// The time during which a former CA stays trusted after its replacement, by the log clock. No
 /// certificate is valid for longer, so afterwards all running nodes have one of the new CA.
 pub const CA_OVERLAP: Duration = Duration::from_secs(24 * 3600);
-/// The longest grace period of [`Command::AnnounceRestart`]: one hour.
+/// The longest grace period of [`ControlOperation::AnnounceRestart`]: one hour.
 pub const MAX_RESTART_GRACE: Duration = Duration::from_secs(3600);
 
 /// A command with its id and time, as the log stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Proposal<C = Command> {
+pub struct Proposal<C = ControlOperation> {
     /// Identifies the proposal, and the node that waits for the outcome.
     pub id: ProposalId,
     /// The time at which the command is applied. The leader replaces the proposer's wall clock with

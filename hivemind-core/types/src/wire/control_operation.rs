@@ -1,14 +1,16 @@
-//! The operations of the control plane's state machine. `operation_layout.rs` has their encoding.
+//! The operations of the control plane's state machine. 
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
 use super::command::AllowedProposers;
 use super::event::LeaveReason;
-use super::feature::{self, FeatureName};
+use super::feature::FeatureName;
 use super::grants::Grants;
 use super::member_info::{RoleSpec, SignedJoin};
 use super::region::RegionName;
@@ -17,9 +19,11 @@ use super::timing::{Reboot, Timing};
 use crate::ids::{Digest256, GroupId, Index, NodeId, PublicKey};
 use crate::time::Timestamp;
 
-/// A change that a node asks the control plane for. A [`Command`](super::command::Command) converts
-/// to it with `From`.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A change that a node asks the control plane for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+// The position of a variant is its number in the encoding. With `remote`, serde derives plain
+// functions, with which `codec` implements the traits.
+#[serde(remote = "Self", rename = "Command")]
 #[non_exhaustive]
 pub enum ControlOperation {
     /// Adds a member.
@@ -248,164 +252,6 @@ pub enum ControlOperation {
         /// The correct time.
         to: Timestamp,
     },
-    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows
-    /// with other voters.
-    AdoptRegion {
-        /// The leader of the Raft group, which proposes this.
-        node: NodeId,
-        /// The name of the region.
-        name: RegionName,
-        /// The number of voters that the region should have.
-        size: u8,
-        /// The Raft group.
-        group: GroupId,
-        /// The voters of the Raft group.
-        voters: BTreeSet<NodeId>,
-    },
-    /// Continues a region with a replica that `node` has, as a new Raft group. Unlike in
-    /// `Self::RecoverRegion`, the node does not have to be a voter of the region, and the cluster
-    /// does not have to know the region.
-    ContinueRegion {
-        /// The host that has the replica.
-        node: NodeId,
-        /// The name of the region.
-        name: RegionName,
-        /// The number of voters that the region should have, if the cluster does not know it.
-        size: u8,
-        /// The Raft group that the region has now. If it has another one, the operation is refused
-        /// as outdated. For a state machine that the cluster does not know, it is the group of the
-        /// replica.
-        replaces: Option<GroupId>,
-    },
-    /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same
-    /// operation again changes nothing.
-    HoldFeature {
-        /// The feature to hold back.
-        feature: FeatureName,
-    },
-    /// Ends the hold on a feature. Without a hold, it is refused with
-    /// [`NoSuchCredential`](super::command::Refusal::NoSuchCredential).
-    ReleaseFeature {
-        /// The feature that is held back.
-        feature: FeatureName,
-    },
-    /// Creates a credential with terms. Its encoding has room for about 1,500 bytes of grants.
-    IssueCredential {
-        /// The id of the new credential.
-        id: CredentialId,
-        /// The hash of the secret, and what it permits.
-        credential: Credential,
-        /// Its TTL, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`: it
-        /// does not expire.
-        ttl: Option<Duration>,
-        /// Whether it reads only metrics and lists of targets. It must have no permission and no
-        /// grants then.
-        is_for_monitoring: bool,
-    },
-    /// Gives a credential a new TTL, also if it has expired.
-    RenewCredential {
-        /// The id of the credential.
-        id: CredentialId,
-        /// Its TTL from now. `None`: it does not expire.
-        ttl: Option<Duration>,
-    },
-    /// Replaces the secret of a credential, and begins its TTL again, also if it has expired.
-    RotateCredential {
-        /// The id of the credential, which stays.
-        id: CredentialId,
-        /// The hash of the new secret.
-        hash: Digest256,
-        /// The former secrets work for at most this long. None works longer than without the
-        /// rotation.
-        overlap: Duration,
-    },
-    /// Ends the TTL or the overlaps of a credential, if their time has come. The leader proposes
-    /// it.
-    ExpireCredential {
-        /// The id of the credential.
-        id: CredentialId,
-    },
-    /// Sets the times of the cluster. The same operation again changes nothing.
-    SetTiming {
-        /// All times. They must pass [`Timing::check`].
-        timing: Timing,
-    },
-    /// Ends the sessions and bound entries of a host that has been down for too long. The leader
-    /// proposes it.
-    ReleaseTies {
-        /// The last id of the host.
-        node: NodeId,
-        /// The event since which it is down. If it has returned since, the operation changes
-        /// nothing.
-        down_since: Index,
-    },
-    /// Ends the sessions and bound entries of a member whose machine has rebooted. The same
-    /// operation again changes nothing.
-    ReportReboot {
-        /// The member on that machine.
-        node: NodeId,
-        /// Its former and its current boot.
-        reboot: Reboot,
-    },
-    /// Like [`Self::CreateToken`], for ephemeral hosts. Its encoding has room for about 1,500 bytes
-    /// of permissions.
-    CreateEphemeralToken {
-        /// The public key of the token. Its secret is the private key.
-        id: PublicKey,
-        /// A label for people.
-        label: Label,
-        /// What its hosts may do, which includes no vote and no region.
-        permissions: NodePermissions,
-        /// The TTL of the token by the log clock.
-        ttl: Duration,
-        /// The number of hosts that it admits at a time, at least 1.
-        uses: u32,
-        /// A host that has been down for this time is forgotten.
-        forget_after: Duration,
-    },
-    /// Ends the admission of an ephemeral host that has been down for the time that its token
-    /// names. The leader proposes it.
-    ForgetHost {
-        /// The key of the host.
-        key: PublicKey,
-        /// The number of the absence that the leader has measured. If the host has returned since,
-        /// the operation changes nothing.
-        absence: u64,
-    },
-    /// Reports that the runs of ephemeral hosts that are gone have ended. The leader of the region
-    /// `global` proposes it.
-    ConfirmRunsEnded {
-        /// The number of the last departure that the report covers.
-        through: u64,
-    },
-    /// Marks a member as [partitioned](crate::cluster_state::ClusterState::is_cut_off). The leader
-    /// proposes it, and `FinishRestart` ends it.
-    MarkCutOff {
-        /// A member with a site, which no voter has heard for some time.
-        node: NodeId,
-    },
-    /// Sets the site in which the leader of a region should be. Refused if no host of that site can
-    /// vote in the region.
-    SetLeaderSite {
-        /// The region, which may be `global`.
-        region: RegionName,
-        /// `None`: any site.
-        site: Option<SiteName>,
-    },
-    /// Fixes the site of all hosts that enroll with a join token from now on.
-    FixTokenSite {
-        /// The public key of the token.
-        id: PublicKey,
-        /// The site of its hosts.
-        site: SiteName,
-    },
-    /// Fixes the only site to which an enrolled host may move, and in which it joins.
-    FixHostSite {
-        /// The key of the host.
-        key: PublicKey,
-        /// `None`: its settings decide.
-        site: Option<SiteName>,
-    },
     /// Creates a region whose content is the state machine of an application. It starts when enough
     /// of its hosts have installed that.
     CreateStateMachine {
@@ -462,12 +308,189 @@ pub enum ControlOperation {
         time: Duration,
     },
     /// Notes the datacenter of Consul in the settings of a member.
-    #[doc(hidden)]
     DeclareDatacenter {
         /// The member that has these settings.
         node: NodeId,
         /// It replaces an earlier one.
         datacenter: HostDatacenter,
+    },
+
+    // Add variants here. The remaining ones have no number: `codec` encodes them as others.
+    /// Takes over a running Raft group that the cluster does not know since its recovery, or knows
+    /// with other voters.
+    #[serde(skip)]
+    AdoptRegion {
+        /// The leader of the Raft group, which proposes this.
+        node: NodeId,
+        /// The name of the region.
+        name: RegionName,
+        /// The number of voters that the region should have.
+        size: u8,
+        /// The Raft group.
+        group: GroupId,
+        /// The voters of the Raft group.
+        voters: BTreeSet<NodeId>,
+    },
+    /// Continues a region with a replica that `node` has, as a new Raft group. Unlike in
+    /// `Self::RecoverRegion`, the node does not have to be a voter of the region, and the cluster
+    /// does not have to know the region.
+    #[serde(skip)]
+    ContinueRegion {
+        /// The host that has the replica.
+        node: NodeId,
+        /// The name of the region.
+        name: RegionName,
+        /// The number of voters that the region should have, if the cluster does not know it.
+        size: u8,
+        /// The Raft group that the region has now. If it has another one, the operation is refused
+        /// as outdated. For a state machine that the cluster does not know, it is the group of the
+        /// replica.
+        replaces: Option<GroupId>,
+    },
+    /// Keeps the cluster from enabling a feature. Refused if the feature is enabled. The same
+    /// operation again changes nothing.
+    #[serde(skip)]
+    HoldFeature {
+        /// The feature to hold back.
+        feature: FeatureName,
+    },
+    /// Ends the hold on a feature. Without a hold, it is refused with
+    /// [`NoSuchCredential`](super::command::Refusal::NoSuchCredential).
+    #[serde(skip)]
+    ReleaseFeature {
+        /// The feature that is held back.
+        feature: FeatureName,
+    },
+    /// Creates a credential with terms. Its encoding has room for about 1,500 bytes of grants.
+    #[serde(skip)]
+    IssueCredential {
+        /// The id of the new credential.
+        id: CredentialId,
+        /// The hash of the secret, and what it permits.
+        credential: Credential,
+        /// Its TTL, at most [`MAX_LIFETIME`](super::credential_terms::MAX_LIFETIME). `None`: it
+        /// does not expire.
+        ttl: Option<Duration>,
+        /// Whether it reads only metrics and lists of targets. It must have no permission and no
+        /// grants then.
+        is_for_monitoring: bool,
+    },
+    /// Gives a credential a new TTL, also if it has expired.
+    #[serde(skip)]
+    RenewCredential {
+        /// The id of the credential.
+        id: CredentialId,
+        /// Its TTL from now. `None`: it does not expire.
+        ttl: Option<Duration>,
+    },
+    /// Replaces the secret of a credential, and begins its TTL again, also if it has expired.
+    #[serde(skip)]
+    RotateCredential {
+        /// The id of the credential, which stays.
+        id: CredentialId,
+        /// The hash of the new secret.
+        hash: Digest256,
+        /// The former secrets work for at most this long. None works longer than without the
+        /// rotation.
+        overlap: Duration,
+    },
+    /// Ends the TTL or the overlaps of a credential, if their time has come. The leader proposes
+    /// it.
+    #[serde(skip)]
+    ExpireCredential {
+        /// The id of the credential.
+        id: CredentialId,
+    },
+    /// Sets the times of the cluster. The same operation again changes nothing.
+    #[serde(skip)]
+    SetTiming {
+        /// All times. They must pass [`Timing::check`].
+        timing: Timing,
+    },
+    /// Ends the sessions and bound entries of a host that has been down for too long. The leader
+    /// proposes it.
+    #[serde(skip)]
+    ReleaseTies {
+        /// The last id of the host.
+        node: NodeId,
+        /// The event since which it is down. If it has returned since, the operation changes
+        /// nothing.
+        down_since: Index,
+    },
+    /// Ends the sessions and bound entries of a member whose machine has rebooted. The same
+    /// operation again changes nothing.
+    #[serde(skip)]
+    ReportReboot {
+        /// The member on that machine.
+        node: NodeId,
+        /// Its former and its current boot.
+        reboot: Reboot,
+    },
+    /// Like [`Self::CreateToken`], for ephemeral hosts. Its encoding has room for about 1,500 bytes
+    /// of permissions.
+    #[serde(skip)]
+    CreateEphemeralToken {
+        /// The public key of the token. Its secret is the private key.
+        id: PublicKey,
+        /// A label for people.
+        label: Label,
+        /// What its hosts may do, which includes no vote and no region.
+        permissions: NodePermissions,
+        /// The TTL of the token by the log clock.
+        ttl: Duration,
+        /// The number of hosts that it admits at a time, at least 1.
+        uses: u32,
+        /// A host that has been down for this time is forgotten.
+        forget_after: Duration,
+    },
+    /// Ends the admission of an ephemeral host that has been down for the time that its token
+    /// names. The leader proposes it.
+    #[serde(skip)]
+    ForgetHost {
+        /// The key of the host.
+        key: PublicKey,
+        /// The number of the absence that the leader has measured. If the host has returned since,
+        /// the operation changes nothing.
+        absence: u64,
+    },
+    /// Reports that the runs of ephemeral hosts that are gone have ended. The leader of the region
+    /// `global` proposes it.
+    #[serde(skip)]
+    ConfirmRunsEnded {
+        /// The number of the last departure that the report covers.
+        through: u64,
+    },
+    /// Marks a member as [partitioned](crate::cluster_state::ClusterState::is_cut_off). The leader
+    /// proposes it, and `FinishRestart` ends it.
+    #[serde(skip)]
+    MarkCutOff {
+        /// A member with a site, which no voter has heard for some time.
+        node: NodeId,
+    },
+    /// Sets the site in which the leader of a region should be. Refused if no host of that site can
+    /// vote in the region.
+    #[serde(skip)]
+    SetLeaderSite {
+        /// The region, which may be `global`.
+        region: RegionName,
+        /// `None`: any site.
+        site: Option<SiteName>,
+    },
+    /// Fixes the site of all hosts that enroll with a join token from now on.
+    #[serde(skip)]
+    FixTokenSite {
+        /// The public key of the token.
+        id: PublicKey,
+        /// The site of its hosts.
+        site: SiteName,
+    },
+    /// Fixes the only site to which an enrolled host may move, and in which it joins.
+    #[serde(skip)]
+    FixHostSite {
+        /// The key of the host.
+        key: PublicKey,
+        /// `None`: its settings decide.
+        site: Option<SiteName>,
     },
 }
 
@@ -486,84 +509,6 @@ impl ControlOperation {
         )
     }
 
-    /// The optional feature ([`feature::ALL`]) that must be enabled before this operation can be
-    /// proposed.
-    ///
-    /// A voter stops at a committed operation that it does not know. Each operation that is added
-    /// after a release therefore needs a feature: the cluster can only enable it when all members
-    /// know the operation. `None`: every release knows the operation.
-    pub fn required_feature(&self) -> Option<&'static str> {
-        match self {
-            Self::CreateToken { permissions, .. } | Self::SetPermissions { permissions, .. } => {
-                permissions.grants.required_feature()
-            }
-            Self::CreateCredential {
-                credential: Credential { grants, .. },
-                ..
-            }
-            | Self::ChangeCredential { grants, .. } => grants.required_feature(),
-            // Version 0.1.2 knows these operations, but could not decode their grants.
-            Self::CreateEphemeralToken {
-                permissions: NodePermissions { grants, .. },
-                ..
-            }
-            | Self::IssueCredential {
-                credential: Credential { grants, .. },
-                ..
-            } if grants.required_feature() == Some(feature::V0_1_3) => Some(feature::V0_1_3),
-            Self::CreateEphemeralToken { .. }
-            | Self::ForgetHost { .. }
-            | Self::ConfirmRunsEnded { .. } => Some(feature::HOSTS_2),
-            Self::CreateStateMachine { .. }
-            | Self::DeclareStateMachines { .. }
-            | Self::AdoptStateMachine { .. } => Some(feature::V0_1_3),
-            Self::IssueUniqueCredential { .. } | Self::ResizeRegion { .. } => Some(feature::V0_1_3),
-            Self::SetTimeAway { .. } | Self::DeclareDatacenter { .. } => Some(feature::V0_1_3),
-            Self::MarkCutOff { .. } => Some(feature::SITES),
-            Self::SetLeaderSite { .. } | Self::FixTokenSite { .. } | Self::FixHostSite { .. } => {
-                Some(feature::SITES)
-            }
-            Self::AdoptRegion { .. } | Self::ContinueRegion { .. } => Some(feature::REGION_COPIES),
-            Self::SetTiming { .. } | Self::ReleaseTies { .. } | Self::ReportReboot { .. } => {
-                Some(feature::TIMING)
-            }
-            Self::IssueCredential { .. }
-            | Self::RenewCredential { .. }
-            | Self::RotateCredential { .. }
-            | Self::ExpireCredential { .. } => Some(feature::CREDENTIALS_2),
-            Self::Join(_)
-            | Self::Leave { .. }
-            | Self::AnnounceRestart { .. }
-            | Self::FinishRestart { .. }
-            | Self::UpdateAddresses { .. }
-            | Self::AdvanceEpoch { .. }
-            | Self::RevokeToken { .. }
-            | Self::Enroll(_)
-            | Self::RevokeEnrollment { .. }
-            | Self::RevokeCredential { .. }
-            | Self::EnableFeature { .. }
-            | Self::HoldFeature { .. }
-            | Self::ReleaseFeature { .. }
-            | Self::UpdateMember { .. }
-            | Self::SetDrained { .. }
-            | Self::AddVoter { .. }
-            | Self::RemoveVoter { .. }
-            | Self::TransferLeadership { .. }
-            | Self::AnnounceCa { .. }
-            | Self::ReportCaKey { .. }
-            | Self::RetireCa { .. }
-            | Self::ExpireRestart { .. }
-            | Self::ReplaceRecoveryKey { .. }
-            | Self::SwitchGrants { .. }
-            | Self::CreateRegion { .. }
-            | Self::DeleteRegion { .. }
-            | Self::SetRegionVoters { .. }
-            | Self::ConfirmRegionVoters { .. }
-            | Self::RecoverRegion { .. }
-            | Self::SetClockBack { .. }
-            | Self::AcknowledgeRecovery => None,
-        }
-    }
 
     /// The nodes that may propose this operation.
     ///

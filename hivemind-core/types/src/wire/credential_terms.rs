@@ -17,7 +17,6 @@ pub const MAX_LIFETIME: Duration = Duration::from_hours(3660 * 24);
 pub const MAX_FORMER_SECRETS: usize = 4;
 /// The maximum number of former secrets that a credential keeps with the feature `v0-1-3`. The
 /// queue of an absent host may hold any of them.
-#[doc(hidden)]
 pub const MAX_KEPT_SECRETS: usize = 64;
 
 /// The time in which something is valid, by the log clock.

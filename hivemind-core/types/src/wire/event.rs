@@ -270,7 +270,6 @@ pub enum EventDetail {
         time: Duration,
     },
     /// With [`Event::MemberUpdated`], which changes nothing else: the member names this datacenter.
-    #[doc(hidden)]
     DatacenterDeclared(HostDatacenter),
 }
 
@@ -407,7 +406,6 @@ impl LogEvent {
     /// A dormant host is not among the members of a view. So for roles and applications, it leaves
     /// and joins like any other host that fails. Returns that event, or `None` if they see the
     /// event of the log.
-    #[doc(hidden)]
     pub fn change_of_view(&self) -> Option<Event> {
         match self.event_and_detail().ok()? {
             (Event::RestartOverdue { node }, Some(EventDetail::Dormant { reporters })) => {

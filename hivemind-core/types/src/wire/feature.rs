@@ -10,10 +10,10 @@
 //!
 //! # Changing the protocol after a release
 //! All voters must give a command the same effect, whatever their versions. Two kinds of change
-//! therefore wait behind a feature. Each version has one for all its changes, such as [`V0_1_3`].
+//! therefore wait behind a feature. Each version has one for all its changes, such as [`V0_2_0`].
 //!
 //! - A new command, with its events: name the feature in
-//!   [`ControlOperation::required_feature`](super::control_operation::ControlOperation::required_feature).
+//!   [`ClusterState::require_features_of`](crate::cluster_state::ClusterState::require_features_of).
 //! - Another effect of an existing command: apply the new rule only if
 //!   [`ClusterState::features`](crate::cluster_state::ClusterState::features) contains the feature.
 
@@ -73,9 +73,6 @@ pub const MANY_HOSTS: &str = "many-hosts";
 
 /// All formats, messages and rules that version 0.1.2 does not know. The name of a feature cannot
 /// have dots.
-///
-/// It does not imply the features of earlier versions: an operator can hold each of them
-/// separately.
 pub const V0_1_3: &str = "v0-1-3";
 
 /// All formats, messages and rules that version 0.1.3 does not know.
@@ -164,6 +161,22 @@ impl FeatureName {
         SectionKind::new(name).map(FeatureName)
     }
 
+    /// The name of a feature in [`ALL`].
+    ///
+    /// # Panics
+    /// If the text is not a valid name.
+    pub fn known(name: &'static str) -> Self {
+        FeatureName::new(name).expect("a known feature has a valid name")
+    }
+
+    /// Whether it is [`SITES`].
+pub fn names_sites(&self) -> bool { self.as_str() == SITES }
+
+/// Whether it is one of [`GATED`].
+    pub fn is_gated(&self) -> bool {
+        GATED.contains(&self.as_str())
+    }
+
     /// The name as text.
     pub fn as_str(&self) -> &str {
         self.0.as_str()
@@ -203,7 +216,7 @@ impl FeatureProgress {
 /// The names of all features in [`ALL`].
 pub fn known() -> BTreeSet<FeatureName> {
     ALL.iter()
-        .map(|(name, _)| FeatureName::new(name).expect("a known feature has a valid name"))
+        .map(|(name, _)| FeatureName::known(name))
         .collect()
 }
 

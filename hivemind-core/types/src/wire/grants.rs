@@ -488,21 +488,16 @@ impl Grants {
             .all(|other| self.iter().any(|grant| grant.includes(other)))
     }
 
-    /// The feature without which a member could not decode these grants.
-    pub fn required_feature(&self) -> Option<&'static str> {
-        if self
-            .iter()
-            .any(|grant| grant.only_appends() || grant.stream.prefix().is_some())
-        {
-            return Some(super::feature::V0_1_3);
-        }
-        self.iter()
-            .any(|grant| {
-                Pattern::new(&grant.region.0)
-                    .and(Pattern::new(&grant.stream.0))
-                    .is_none()
-            })
-            .then_some(super::feature::SESSIONS)
+    /// Whether a grant only appends, or names the prefix of a service.
+    pub(crate) fn has_append_or_prefix(&self) -> bool {
+        self.iter().any(|grant| grant.only_appends() || grant.stream.prefix().is_some())
+    }
+
+    /// Whether a grant names more than a region and a stream.
+    pub(crate) fn has_path(&self) -> bool {
+        self.iter().any(|grant| {
+            Pattern::new(&grant.region.0).and(Pattern::new(&grant.stream.0)).is_none()
+        })
     }
 
     /// Whether one of the grants includes a permission on a stream.
@@ -625,7 +620,7 @@ mod tests {
                     .names(),
                 [text]
             );
-            assert_eq!(one.required_feature(), Some(crate::wire::feature::V0_1_3));
+            assert!(one.has_append_or_prefix());
             assert!(
                 !one.allow_registration("*") && !one.include(&grants(&["register *"])),
                 "{text}"

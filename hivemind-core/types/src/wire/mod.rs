@@ -16,9 +16,10 @@ pub mod host_selector;
 pub mod imbl_serde;
 pub mod label;
 pub mod member_info;
-pub(crate) mod operation_layout;
+
 pub(crate) mod reboot;
 pub mod recovery;
+mod refusal;
 pub mod region;
 pub(crate) mod rollout;
 pub mod run;
@@ -28,7 +29,7 @@ pub mod site;
 pub mod target_tree;
 pub mod timing;
 
-pub use crate::released::{feature_hold, later_command};
+pub use codec::feature_hold;
 
 /// The protocol version of this build.
 pub const PROTOCOL_VERSION: u8 = 1;

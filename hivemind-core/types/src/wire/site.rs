@@ -80,7 +80,6 @@ impl Location {
 }
 
 /// The datacenter of Consul that a host names for its site.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HostDatacenter {

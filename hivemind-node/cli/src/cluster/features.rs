@@ -15,8 +15,6 @@ use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
 const FEATURES: &str = "/api/v1/features";
-/// The only reason for which the cluster leaves a feature to the operator.
-const SEPARATE_CATALOGS: &str = "sites that differ in roles.consul_api.datacenter get separate catalogs; `hivemind consul status` shows the names";
 
 /// Subcommands of `hivemind features`.
 #[derive(Clone, Debug, Subcommand)]
@@ -126,32 +124,24 @@ async fn enable(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
-    if !yes && let Some(pending) = would_enable(client, choice).await? {
+    if !yes && would_enable(client, choice).await? {
         let absent = lock_out::absent_hosts(client).await?;
         lock_out::warn(effect, &absent, printer);
-        let may_separate = pending.iter().any(needs_operator);
-        if may_separate {
-            printer.note(&format!("warning: {SEPARATE_CATALOGS}"));
-        }
-        confirm(absent.is_empty() && !may_separate, printer)?;
-    }
-    change(client, Action::Enable, choice, printer).await?;
+        confirm(absent.is_empty(), printer)?;
+}
+change(client, Action::Enable, choice, printer).await?;
     if yes {
         lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     }
     Ok(())
 }
 
-/// Whether all hosts support a feature, and the cluster still does not count its day.
-fn needs_operator(state: &FeatureState) -> bool {
-    state.due_in_s.is_none() && state.delayed_by.as_ref().is_some_and(Vec::is_empty)
-}
 
-/// The features that the command would enable, if any.
+/// Whether the command would enable a feature.
 async fn would_enable(
     client: &ApiClient,
     choice: &FeatureChoice,
-) -> Result<Option<Vec<FeatureState>>, CliError> {
+) -> Result<bool, CliError> {
     let mut pending = client.get::<FeatureStates>(FEATURES).await?.features;
     pending.retain(|state| {
         !state.feature.enabled
@@ -160,11 +150,10 @@ async fn would_enable(
                 .as_ref()
                 .is_none_or(|name| name.as_str() == state.feature.name)
     });
-    let is_possible = !pending.is_empty()
+    Ok(!pending.is_empty()
         && pending
             .iter()
-            .all(|state| !state.held && state.feature.unsupported_by.is_empty());
-    Ok(is_possible.then_some(pending))
+            .all(|state| !state.held && state.feature.unsupported_by.is_empty()))
 }
 
 async fn change(
@@ -187,9 +176,6 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
             features.features.iter().map(row),
         )
     })?;
-    if features.features.is_empty() {
-        printer.note("this version has no optional features");
-    }
     for state in features
         .features
         .iter()
@@ -212,10 +198,6 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
                 "{condition}the cluster enables {name} in {} h {} min",
                 minutes / 60,
                 minutes % 60
-            ));
-        } else if needs_operator(state) {
-            printer.note(&format!(
-                "{name} waits for `hivemind features enable {name}`, because {SEPARATE_CATALOGS}"
             ));
         } else if delayed_by.is_none() {
             printer.note(&format!(

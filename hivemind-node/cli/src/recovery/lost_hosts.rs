@@ -6,7 +6,8 @@ use std::time::Duration;
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, RolePermissions};
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::settings_file::NodeSettings;
@@ -69,13 +70,13 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
     for some in hosts.chunks(AT_ONCE) {
         let evict = |host: &EnrolledKey| {
             let member = view.cluster_state.member_by_key(&host.key);
-            let leave = member.map(|member| Command::Leave {
+            let leave = member.map(|member| ControlOperation::Leave {
                 node: member.node,
                 reason: LeaveReason::Evicted,
             });
             let node = node.clone();
             let name = host.info.name.clone();
-            let command = leave.unwrap_or(Command::RevokeEnrollment { key: host.key });
+            let command = leave.unwrap_or(ControlOperation::RevokeEnrollment { key: host.key });
             async move { (name, node.propose(command).await) }
         };
         let outcomes = some

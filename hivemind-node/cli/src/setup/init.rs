@@ -35,7 +35,7 @@ pub struct InitArgs {
     /// Name of this host. Default: the name in the settings, or the host name of the machine
     #[arg(long, value_parser = NodeName::new)]
     pub name: Option<NodeName>,
-    /// Hold all optional features back, so that hosts with an older version can join
+    /// Hold the features of this version back, so that hosts with version 0.1.5 can join
     #[arg(long)]
     pub hold_features: bool,
     /// The settings of the new node.
@@ -118,18 +118,9 @@ async fn create_cluster(
     settings.control.admission = AdmissionPolicy::Enrolled;
     settings.control.recovery_key = Some(recovery_key);
     // A cluster starts with the features of its first node. The daemon announces the others later.
-    let held = if holds_features {
-        std::mem::take(&mut settings.features)
-    } else {
-        BTreeSet::new()
-    };
-    let site = if holds_features {
-        None
-    } else {
-        new_node.site().cloned()
-    };
-    let builder = hivemind_daemon::node_builder(new_node.settings())
-        .site(site)
+    let held = settings.features.extract_if(.., |feature| holds_features && !feature.is_gated()).collect();
+let builder = hivemind_daemon::node_builder(new_node.settings())
+        .site(new_node.site().cloned())
         .new_cluster(ca)
         .settings(settings);
     let node = match builder.start().await {

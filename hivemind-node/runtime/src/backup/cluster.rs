@@ -130,7 +130,7 @@ impl NodeHandle {
                 .ok_or(NodeBackupError::NoSuchCopy)?,
             None => (self.clock.now().wall, self.current_backup().await?),
         };
-        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files())
+        let encoded = tokio::task::spawn_blocking(|| source.encode_with_files())
             .await
             .expect("encoding neither panics nor is aborted");
         let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
@@ -146,8 +146,6 @@ impl NodeHandle {
         // Other voters wait only for some minutes, so their files come first.
         files.extend(own.into_iter().map(FileSource::Own));
         files.retain(|file| saved.insert(file.id().to_string()));
-        // A region can have used a feature that was enabled in the meantime.
-        let has_enabled_feature = self.query(Machine::has_enabled_feature).await?;
         let encode = move || {
             let ca_key = ca_key
                 .map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase))
@@ -159,7 +157,7 @@ impl NodeHandle {
                 ca_key,
                 backup,
             }
-            .encode(has_enabled_feature);
+            .encode();
             let mut stream = BackupStream::new(head.into(), files);
             stream.failures = failures.into_values().flatten().collect();
             Ok(stream)

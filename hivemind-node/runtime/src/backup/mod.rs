@@ -2,8 +2,8 @@
 //!
 //! The file is a [checksummed file](hivemind_storage::checksummed_file). Its body is an encoded
 //! `Header`, followed by one snapshot for each Raft group. If the snapshots name files of records,
-//! these follow: see `scanner.rs`. The snapshots can end with an outline for the CLI of version
-//! 0.1.2, which repeats their groups.
+//! these follow: see `scanner.rs`. In the files of versions 0.1.3 to 0.1.5, the snapshots can end
+//! with an outline, which repeats their groups and is skipped.
 
 pub(crate) mod cluster;
 pub(crate) mod offline;
@@ -19,7 +19,7 @@ pub(crate) mod uploads;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, NodeName};
-use hivemind_core::internal::backup_outline;
+
 use hivemind_core::machine::Backup;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -100,11 +100,9 @@ impl From<FileFormatError> for BackupFileError {
 }
 
 impl BackupFile {
-    /// If the cluster `has_enabled_feature`, the file gets a version that older binaries refuse.
-    pub(crate) fn encode(&self, has_enabled_feature: bool) -> Vec<u8> {
-        let outline = backup_outline(&self.backup).unwrap_or_default();
-        let snapshots = || self.backup.snapshots.iter().chain(&outline);
-        let header = codec::encode(&Header {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+let snapshots = || self.backup.snapshots.iter();
+let header = codec::encode(&Header {
             created: self.created,
             voter: self.voter.clone(),
             trusted_cas: self
@@ -120,14 +118,9 @@ impl BackupFile {
         let parts: Vec<&[u8]> = std::iter::once(&header[..])
             .chain(snapshots().map(|(_, snapshot)| &**snapshot))
             .collect();
-        let without_files = if has_enabled_feature {
-            FileKind::BackupWithFeatures
-        } else {
-            FileKind::Backup
-        };
         encode_file(
             if self.backup.files().is_empty() {
-                without_files
+                FileKind::BackupWithFeatures
             } else {
                 FileKind::BackupWithFiles
             },
@@ -175,7 +168,7 @@ mod tests {
 
     #[test]
     fn the_encoding_of_backups_is_as_released() {
-        let encoded = file().encode(false);
+        let encoded = file().encode();
         hivemind_types::testing::Format::new("backup", encoded[8])
             .with::<Header>("Header")
             .with_bytes("file", encoded)
@@ -198,17 +191,6 @@ mod tests {
         }
     }
 
-    #[test]
-    fn only_a_backup_with_an_enabled_feature_is_too_new_for_the_first_version() {
-        let without = file().encode(false);
-        let with = file().encode(true);
-        assert!(decode_file(FileKind::Backup, &without).is_ok());
-        assert_eq!(
-            decode_file(FileKind::Backup, &with),
-            Err(FileFormatError::Version(2))
-        );
-        assert_eq!(BackupFile::decode(&with).unwrap().backup, file().backup);
-    }
 
     #[test]
     fn a_download_continues_after_each_byte_and_any_damage_is_found() {
@@ -216,7 +198,7 @@ mod tests {
             digest: hivemind_core::keys::hash(&[b"records"]),
             bytes: 7,
         };
-        let head = file().encode(true);
+        let head = file().encode();
         let part = [&scanner::file_prefix(id)[..], b"records"].concat();
         let whole = [&head[..], &part].concat();
         let scan = |scanner: &mut BackupScanner, bytes: &[u8]| {
@@ -254,7 +236,7 @@ mod tests {
 
     #[test]
     fn a_file_decodes_unchanged_and_any_damage_is_found() {
-        let encoded = file().encode(false);
+        let encoded = file().encode();
         let decoded = BackupFile::decode(&encoded).unwrap();
         assert_eq!(
             (decoded.backup, decoded.trusted_cas),

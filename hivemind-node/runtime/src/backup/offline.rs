@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::storage::{File, stored_format};
+use hivemind_core::storage::File;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, is_self_signed};
 use rustls::pki_types::CertificateDer;
@@ -53,9 +53,8 @@ pub fn backup_stream(
     files: Vec<Arc<dyn File>>,
 ) -> BackupStream {
     let distinct: BTreeMap<_, _> = files.into_iter().map(|file| (file.id(), file)).collect();
-    let has_enabled_feature = stored_format(cluster) > 1;
     BackupStream::new(
-        head.encode(has_enabled_feature).into(),
+        head.encode().into(),
         distinct.into_values().map(FileSource::Own).collect(),
     )
 }

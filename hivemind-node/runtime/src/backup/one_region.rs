@@ -8,7 +8,6 @@ use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecove
 use hivemind_core::storage::{File, FileError};
 use hivemind_core::view::View;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::Piece;
 use ring::rand::{SystemRandom, generate};
@@ -37,10 +36,6 @@ pub enum RegionBackupError {
          of the cluster"
     )]
     NoOwnCopy,
-    #[error(
-        "a voter fetches a single region only with the feature {V0_1_3}; enable it, or run this on a voter of the region"
-    )]
-    NoFeature,
     #[error(
         "no voter of the region answers: {0}; try again when `hivemind members` shows one as reachable, or run this on one of them"
     )]
@@ -80,9 +75,6 @@ pub async fn start_region_backup(
     }
     if !state.is_voter(view.node) {
         return Err(RegionBackupError::NoOwnCopy);
-    }
-    if !state.has_feature(V0_1_3) {
-        return Err(RegionBackupError::NoFeature);
     }
     let mut hosts: Vec<NodeId> = region.members().filter(|host| *host != view.node).collect();
     if !hosts.is_empty() && hosts.iter().all(|host| state.has_failed(*host)) {
@@ -145,7 +137,7 @@ fn no_answer(view: &View, region: &RegionName, hosts: &[NodeId]) -> RegionBackup
 
 /// The last part of an upload. The files of records come before it.
 pub fn head_for_upload(head: &BackupFile) -> Vec<u8> {
-    head.encode(true)
+    head.encode()
 }
 
 /// Stores a chunk of a part of a region's backup.

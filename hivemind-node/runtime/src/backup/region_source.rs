@@ -38,7 +38,7 @@ pub(super) async fn own_backup(
                 .query(move |machine| unconfirmed_backup(machine, group))
                 .await
                 .ok()??;
-            let (mut backup, files) = spawn_blocking(|| source.try_encode_with_files())
+            let (mut backup, files) = spawn_blocking(|| source.encode_with_files())
                 .await
                 .ok()?
                 .inspect_err(|error| tracing::warn!("cannot send a region for a backup: {error}"))

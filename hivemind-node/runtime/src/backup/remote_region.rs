@@ -163,7 +163,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_a_voter_of_the_cluster_gets_the_data_of_a_region() {
-        use hivemind_core::wire::command::Command;
+        use hivemind_core::wire::control_operation::ControlOperation;
         use hivemind_core::wire::region::RegionName;
 
         let authority = std::sync::Arc::new(CertificateAuthority::new(ClusterId(5)).unwrap());
@@ -192,7 +192,7 @@ mod tests {
         host.joined().await.unwrap();
         voter
             .handle()
-            .propose(Command::CreateRegion {
+            .propose(ControlOperation::CreateRegion {
                 name: RegionName::new("eu").unwrap(),
                 voters: 1,
             })

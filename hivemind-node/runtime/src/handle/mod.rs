@@ -27,7 +27,7 @@ use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
-use hivemind_core::wire::command::{Command, Outcome, VoterOverride};
+use hivemind_core::wire::command::{Outcome, VoterOverride};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
@@ -296,7 +296,7 @@ impl NodeHandle {
                 .ok()?,
             None => return None,
         };
-        let encoded = tokio::task::spawn_blocking(|| source.try_encode_with_files())
+        let encoded = tokio::task::spawn_blocking(|| source.encode_with_files())
             .await
             .ok()?;
         let (mut backup, files) = encoded
@@ -382,8 +382,8 @@ impl NodeHandle {
         self.commands.borrow().labels.clone()
     }
 
-    /// [`NodeHandle::propose_operation`] for a [`Command`].
-    pub async fn propose(&self, command: Command) -> Outcome {
+    /// [`NodeHandle::propose_operation`] for a [`ControlOperation`].
+    pub async fn propose(&self, command: ControlOperation) -> Outcome {
         self.propose_operation(command.into()).await
     }
 

@@ -10,7 +10,7 @@ use hivemind_core::keys::hash;
 use hivemind_core::wire::access::{
     Credential, CredentialId, Label, NodePermissions, Right, RolePermissions,
 };
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::SITES;
 use hivemind_core::wire::grants::Grants;
@@ -361,7 +361,7 @@ impl NodeHandle {
             }
         };
         let whole = issue(grants.clone());
-        if Command::try_from(whole.clone()).is_ok() {
+        if ControlOperation::try_from(whole.clone()).is_ok() {
             return self.propose_creation(whole).await.map(|()| created);
         }
         // These grants do not fit into the operation. They come second, so the credential never

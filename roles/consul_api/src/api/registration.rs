@@ -10,7 +10,8 @@ use hivemind_sections::catalog::{
 };
 use hivemind_sections::{Health, HealthStatus, Url, WhenAllFail};
 use hivemind_types::wire::access::Label;
-use hivemind_types::wire::command::{Command, Outcome};
+use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::feature::{SERVICES_2, SESSIONS};
 use http::{Response, StatusCode};
 use serde_json::{Map, Value, json};
@@ -444,7 +445,7 @@ async fn set_host_drain(request: &Request<'_>, reason: Option<String>) -> Reply 
     }
     match request
         .node
-        .propose(Command::SetDrained {
+        .propose(ControlOperation::SetDrained {
             key: own.key,
             is_drained,
             reason,

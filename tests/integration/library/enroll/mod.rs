@@ -14,7 +14,8 @@ use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::role::{Role, RoleSpec};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions};
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::grants::Grants;
 use hivemind_node::{Node, NodeStartError, StopReason};
@@ -76,7 +77,7 @@ async fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     within(what, looking).await;
 }
 
-async fn propose_and_commit(node: &Node, command: Command) {
+async fn propose_and_commit(node: &Node, command: ControlOperation) {
     let outcome = node.handle().propose(command).await;
     assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
@@ -256,7 +257,7 @@ async fn an_evicted_node_stops_and_gets_no_new_certificate() {
     let node = host.handle().view().unwrap().node;
     propose_and_commit(
         &cluster.voter,
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },

@@ -22,7 +22,8 @@ use hivemind_core::machine::{HaltReason, Status};
 use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
 
 pub use hivemind_sim::cluster::{NodeSpec, ViewsByName};
@@ -73,7 +74,7 @@ pub trait ClusterHarness: Sized {
     fn publish(&mut self, name: &str, sections: Vec<Section>) -> Seq;
 
     /// Proposes a command at a node, and waits for the outcome.
-    fn propose(&mut self, name: &str, command: Command) -> Outcome;
+    fn propose(&mut self, name: &str, command: ControlOperation) -> Outcome;
 
     /// Does a linearizable read at a node. The node's view is at the returned position or later.
     fn read(&mut self, name: &str) -> Position;

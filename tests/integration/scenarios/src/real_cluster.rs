@@ -10,7 +10,8 @@ use hivemind_core::ids::{NodeName, Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
 use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::client::Consistency;
@@ -245,7 +246,7 @@ impl ClusterHarness for RealCluster {
         let node = self.id(name);
         let outcome = self.propose(
             name,
-            Command::Leave {
+            ControlOperation::Leave {
                 node,
                 reason: LeaveReason::Requested,
             },
@@ -292,7 +293,7 @@ impl ClusterHarness for RealCluster {
         stored.unwrap_or_else(|error| panic!("{name} does not publish: {error}"))
     }
 
-    fn propose(&mut self, name: &str, command: Command) -> Outcome {
+    fn propose(&mut self, name: &str, command: ControlOperation) -> Outcome {
         let handle = self.handle(name);
         self.run_with_timeout(
             &format!("{name} knows the outcome of {command:?}"),

@@ -7,7 +7,8 @@ use hivemind_core::ids::{Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
 use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
 use hivemind_sim::cluster::{SimCluster, SimClusterError, SimClusterOptions};
 use hivemind_sim::fault_profile::FaultLevel;
@@ -156,7 +157,7 @@ impl ClusterHarness for SimulatedCluster {
         self.run("publish", |cluster| cluster.publish(name, sections))
     }
 
-    fn propose(&mut self, name: &str, command: Command) -> Outcome {
+    fn propose(&mut self, name: &str, command: ControlOperation) -> Outcome {
         self.run("propose", |cluster| cluster.propose(name, command))
     }
 

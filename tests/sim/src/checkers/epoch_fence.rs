@@ -103,9 +103,10 @@ impl EpochFenceChecker {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::frame::{Frame, LeaderHeartbeat};
+    use hivemind_core::frame::{LeaderHeartbeat};
     use hivemind_core::ids::{BootNonce, Index, NodeId, WriteId};
-    use hivemind_core::message::{ConfigsMessage, EventsMessage, Message};
+    use hivemind_core::message::{ConfigsMessage, EventsMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
     use hivemind_core::wire::event::{Event, LogEvent};
 
     use super::*;
@@ -148,9 +149,9 @@ mod tests {
         }
     }
 
-    fn kind(message: Message) -> MessageKind {
+    fn kind(message: NodeMessage) -> MessageKind {
         read_frame_kind(
-            &Frame {
+            &NodeFrame {
                 header: from(1, 0, 9),
                 message,
             }
@@ -165,7 +166,7 @@ mod tests {
         let mut fence = EpochFenceChecker::default();
         let cluster_state = compacted_state();
         let node = name("dns1");
-        let request = kind(Message::Configs(ConfigsMessage::SeqRequest));
+        let request = kind(NodeMessage::Configs(ConfigsMessage::SeqRequest));
         for sender in [from(1, 0, 9), from(4, 1, 8)] {
             assert!(fence.forbids(&cluster_state, &sender, request));
             let stored = FrameEffect::of(&[Effect::Store {
@@ -198,12 +199,12 @@ mod tests {
         assert!(!fence.forbids(
             &cluster_state,
             &from(2, 0, 9),
-            kind(Message::Configs(ConfigsMessage::SeqRequest))
+            kind(NodeMessage::Configs(ConfigsMessage::SeqRequest))
         ));
         assert!(!fence.forbids(
             &cluster_state,
             &from(1, 0, 9),
-            kind(Message::Events(EventsMessage::ResyncRequest))
+            kind(NodeMessage::Events(EventsMessage::ResyncRequest))
         ));
     }
 }

@@ -5,10 +5,11 @@ mod copies;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::frame::{Channel, Frame, Header};
+use hivemind_core::frame::{Channel, Header};
 use hivemind_core::ids::{GroupId, NodeId, Position};
 use hivemind_core::machine::Status;
-use hivemind_core::message::{ConfigsMessage, EventsMessage, MembershipMessage, Message};
+use hivemind_core::message::{ConfigsMessage, EventsMessage, MembershipMessage};
+use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::time::Time;
 
 use super::{SimEvent, World};
@@ -354,7 +355,7 @@ impl World {
             return Ok(());
         };
         let (channel, message) = flood_message(header, position, left);
-        let bytes = Frame { header, message }.encode();
+        let bytes = NodeFrame { header, message }.encode();
         let Some((_, kind)) = read_frame_kind(&bytes) else {
             return Err(self
                 .context(slot)
@@ -489,26 +490,26 @@ impl World {
 }
 
 /// Returns a message that costs its receiver a response or a check.
-fn flood_message(header: Header, position: Position, number: u32) -> (Channel, Message) {
+fn flood_message(header: Header, position: Position, number: u32) -> (Channel, NodeMessage) {
     match number % 16 {
-        0 => (Channel::Bulk, Message::Events(EventsMessage::ResyncRequest)),
+        0 => (Channel::Bulk, NodeMessage::Events(EventsMessage::ResyncRequest)),
         1..=3 => (
             Channel::Ordered,
-            Message::Events(EventsMessage::Pull { after: position }),
+            NodeMessage::Events(EventsMessage::Pull { after: position }),
         ),
         4..=6 => (
             Channel::Ordered,
-            Message::Configs(ConfigsMessage::SeqRequest),
+            NodeMessage::Configs(ConfigsMessage::SeqRequest),
         ),
         7..=9 => (
             Channel::Ordered,
-            Message::Configs(ConfigsMessage::Fetch {
+            NodeMessage::Configs(ConfigsMessage::Fetch {
                 nodes: vec![header.from],
             }),
         ),
         _ => (
             Channel::Datagram,
-            Message::Membership(MembershipMessage::Ping {
+            NodeMessage::Membership(MembershipMessage::Ping {
                 token: u64::from(number),
             }),
         ),

@@ -77,7 +77,7 @@ impl World {
             .machine
             .backup()
             .ok()?
-            .try_encode_with_files()
+            .encode_with_files()
             .ok()
     }
 

@@ -57,7 +57,6 @@ impl Configs {
 
     /// # Errors
     /// [`DropReason`] if the message is invalid.
-    #[doc(hidden)]
     pub fn handle_follow(
         &mut self,
         sender: NodeId,

@@ -14,7 +14,6 @@ use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::internal::ShipInterest;
 use hivemind_types::time::Time;
-use hivemind_types::wire::feature::V0_1_3;
 use hivemind_types::wire::host_config::CompactConfigVersion;
 use hivemind_types::wire::member_info::MemberInfo;
 
@@ -106,7 +105,7 @@ impl Configs {
         }
         let due = self.due_peer(cluster, ctx);
         self.ship_sync.ping_peer(ctx);
-        if self.is_following(cluster.state, ctx) && cluster.state.has_feature(V0_1_3) {
+        if self.is_following(cluster.state, ctx)  {
             for other in self.subscribers.peers(ctx.node) {
                 ctx.transmit(
                     other,
@@ -120,7 +119,6 @@ impl Configs {
 
     /// Changes may have been lost with the connection, and a peer that has restarted knows no
     /// followers.
-    #[doc(hidden)]
     pub fn handle_disconnected(&mut self, node: NodeId) {
         if self.ship_sync.peer == Some(node) {
             self.responses.mark_unresponsive(node);
@@ -190,7 +188,6 @@ impl Configs {
 
     /// `sender` follows the shore. This node leaves that to it if it gets enough. Of two equal
     /// followers, the older member stays.
-    #[doc(hidden)]
     pub fn handle_following(
         &mut self,
         sender: NodeId,
@@ -238,7 +235,7 @@ impl Configs {
         ctx: &Context<'_>,
     ) -> Option<BTreeMap<NodeId, u64>> {
         let own = state.member(ctx.node)?;
-        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) || !state.has_feature(V0_1_3)
+        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) 
         {
             return None;
         }
@@ -285,7 +282,6 @@ impl Configs {
 
     /// Fetches the configs whose used parts are outdated here, and advertises the configs that are
     /// outdated ashore.
-    #[doc(hidden)]
     pub fn handle_differences(
         &mut self,
         sender: NodeId,

@@ -19,7 +19,7 @@ use crate::fixture::cluster;
 fn subscriber() -> (Configs, TestContext, ClusterState) {
     let cluster_state = cluster(4, 6);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(5);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     context.take_transmits();
     (configs, context, cluster_state)
@@ -270,7 +270,7 @@ fn hosts_that_the_peer_does_not_know_yet_are_not_compared() {
 fn a_subscriber_answers_one_peer_at_a_time() {
     let cluster_state = cluster(4, 12);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(5);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     context.take_transmits();
     configs.initial_sync = InitialSync::Complete;

@@ -8,7 +8,7 @@ use crate::protocol::frame::Channel;
 fn the_first_subscriber_is_complete_when_every_host_has_answered() {
     let cluster_state = cluster(4, 5);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(5);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     let asked: Vec<_> = context
         .take_transmits()
@@ -51,7 +51,7 @@ fn the_first_subscriber_is_complete_when_every_host_has_answered() {
 fn a_later_subscriber_only_asks_a_complete_peer() {
     let cluster_state = cluster(3, 5);
     let mut old = Configs::new(None, Seq(0), 8);
-    let mut old_context = TestContext::with_transmit_queue(4);
+    let mut old_context = TestContext::new(4);
     old.start_membership(&cluster_context(&cluster_state), &mut old_context.ctx());
     old.anti_entropy.forget(id(5));
     old.initial_sync = InitialSync::Complete;
@@ -68,7 +68,7 @@ fn a_later_subscriber_only_asks_a_complete_peer() {
     }
     old_context.take_transmits();
     let mut new = Configs::new(None, Seq(0), 8);
-    let mut new_context = TestContext::with_transmit_queue(5);
+    let mut new_context = TestContext::new(5);
     old_context.settings.configs.batch_bytes = 150;
     new.start_membership(&cluster_context(&cluster_state), &mut new_context.ctx());
     for _ in 0..8 {
@@ -104,7 +104,7 @@ fn a_later_subscriber_only_asks_a_complete_peer() {
 fn a_config_that_came_before_the_join_of_its_host_becomes_current_with_the_join() {
     let mut cluster_state = cluster(3, 5);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(4);
+    let mut context = TestContext::new(4);
     assert!(
         configs
             .insert(
@@ -135,7 +135,7 @@ fn a_config_that_came_before_the_join_of_its_host_becomes_current_with_the_join(
 fn forged_configs_do_not_complete_the_synchronization() {
     let cluster_state = cluster(4, 5);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(5);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     let forged = (1..=4).map(|host| {
         let genuine = config(host, 1, b"x");
@@ -181,7 +181,7 @@ fn forged_configs_do_not_complete_the_synchronization() {
 fn configs_that_were_not_requested_are_ignored() {
     let cluster_state = cluster(4, 5);
     let mut configs = Configs::new(None, Seq(0), 8);
-    let mut context = TestContext::with_transmit_queue(5);
+    let mut context = TestContext::new(5);
     configs.start_membership(&cluster_context(&cluster_state), &mut context.ctx());
     // Node 2 was only asked for its own config.
     let batch = [3, 2, 4].map(|host| config(host, 1, b"x")).to_vec();
@@ -220,7 +220,7 @@ fn without_data_and_without_an_answer_a_subscriber_never_claims_to_know_all_host
     let cluster_state = cluster(4, 5);
     for has_cache in [false, true] {
         let mut configs = Configs::new(None, Seq(0), 8);
-        let mut context = TestContext::with_transmit_queue(5);
+        let mut context = TestContext::new(5);
         if has_cache {
             configs.restore(config(2, 1, b"x"), &cluster_state, &context.ctx());
         }

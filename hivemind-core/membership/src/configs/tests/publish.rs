@@ -9,7 +9,7 @@ fn host() -> (Configs, TestContext, ClusterState) {
     let cluster_state = cluster(3, 5);
     (
         Configs::new(None, Seq(0), 8),
-        TestContext::with_transmit_queue(2),
+        TestContext::new(2),
         cluster_state,
     )
 }

@@ -38,19 +38,18 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::cluster_state::{ClusterState, Neighborhood};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::ControlSettings;
 use hivemind_types::time::{Time, Timestamp};
-use hivemind_types::wire::feature::SITES;
 
 use super::outages::Outages;
 use crate::context::Context;
 use crate::control::ControlGroup;
 use crate::control::state::ReplicatedState;
 use crate::control::state::leave::MAX_REPORTERS;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::message::FailureReport;
 
 /// The maximum number of members that the leader probes in one review.
@@ -497,12 +496,8 @@ impl FailureReports {
             .iter()
             .filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window)
             .count();
-        let site = if state.has_feature(SITES) {
-            state.site_of(suspect)
-        } else {
-            None
-        };
-        // If only other sites report it, the link between the sites may have failed instead.
+        let site = state.site_of(suspect);
+// If only other sites report it, the link between the sites may have failed instead.
         if site.is_some() && counted.iter().all(|(node, _)| state.site_of(*node) != site) {
             return None;
         }
@@ -590,9 +585,9 @@ impl FailureReports {
 
     /// Records the outcome of a proposal. The removal may be proposed again. A refused one does not
     /// count toward the rate.
-    pub(crate) fn proposal_decided(&mut self, id: ProposalId, outcome: &ControlOutcome) {
+    pub(crate) fn proposal_decided(&mut self, id: ProposalId, outcome: &Outcome) {
         self.proposed.retain(|_, proposed| *proposed != id);
-        if matches!(outcome, ControlOutcome::Refused(_)) {
+        if matches!(outcome, Outcome::Refused(_)) {
             self.leaves.retain(|(proposed, _)| *proposed != id);
         }
     }

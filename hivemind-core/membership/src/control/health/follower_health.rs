@@ -241,7 +241,6 @@ pub enum VoterProblem {
 
 impl VoterProblem {
     /// What is wrong, and what to do. `voter` is the name of the voter.
-    #[doc(hidden)]
     pub fn describe(self, voter: &str) -> String {
         match self {
             VoterProblem::NotFollowing { .. } => {

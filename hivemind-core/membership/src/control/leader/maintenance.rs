@@ -1,10 +1,12 @@
 //! Proposes to compact the event log, to end restarts that took too long, and to end expired
-//! credentials and the ties of hosts that stay down. It also forgets ephemeral hosts.
+//! credentials and the ties of hosts that stay down. It also forgets ephemeral hosts, and takes
+//! the cluster through the [gate].
 
 use hivemind_types::ids::{Index, NodeId, ProposalId};
 use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 
+use super::gate;
 use crate::context::Context;
 use crate::control::ControlGroup;
 use crate::control::health::downtimes::Downtimes;
@@ -18,6 +20,8 @@ pub(super) struct Maintenance {
     released_ties: Option<ProposalId>,
     forgotten_host: Option<ProposalId>,
     removed_host: Option<ProposalId>,
+/// The last proposal of the current step of the gate.
+gate: Option<ProposalId>,
 }
 
 impl Maintenance {
@@ -63,8 +67,22 @@ impl Maintenance {
                 });
             }
         }
-        due
+if !self.gate.is_some_and(|id| group.is_pending(id)) {
+    for command in step_of_gate(group, ctx).unwrap_or_default() {
+        let id = group.next_internal_id(ctx);
+        self.gate = Some(id);
+        due.push(Proposal { id, time: ctx.now.wall, command });
     }
+}
+due
+}
+}
+
+fn step_of_gate(group: &ControlGroup, ctx: &Context<'_>) -> Option<Vec<ControlOperation>> {
+    if !gate::is_due(group.node(), &group.state()?.cluster_state) {
+        return None;
+    }
+    Some(gate::next_step(&group.log_tail().final_state(ctx.keys)?))
 }
 
 /// Drops the older half of the events if there are too many.

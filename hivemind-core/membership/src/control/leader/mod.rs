@@ -16,6 +16,7 @@
 
 mod blocked_proposals;
 mod event_limit;
+pub(super) mod gate;
 mod maintenance;
 mod other_voters;
 mod proposal_checks;
@@ -25,11 +26,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use hivemind_raft::PendingTimer;
+use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::ids::{GroupId, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::odd_voters;
 use hivemind_types::time::Time;
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 use hivemind_types::wire::region::{RegionInfo, RegionName};
@@ -53,7 +54,6 @@ use super::state::member_updates;
 use crate::context::Context;
 use crate::context::links::neighborhood_timeout;
 use crate::context::timers::Timer;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::{Channel, LeaderHeartbeat};
 use crate::protocol::message::MembershipMessage;
 use crate::protocol::node_message::NodeMessage;
@@ -148,7 +148,7 @@ impl Leader {
             return;
         }
         if let Some(refusal) = refusal(&proposal, group, ctx) {
-            return group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
+            return group.send_outcome(id, Outcome::Refused(refusal), ctx);
         }
         let proposer = id.node;
         // Each event goes to all nodes, so one member must not flood the log with its changes.
@@ -156,7 +156,7 @@ impl Leader {
             && !group.is_in_group(proposer)
             && !self.event_limit.allow(proposer, ctx.now.time)
         {
-            return group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
+            return group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
         }
         // A transfer never enters the log.
         if let ControlOperation::TransferLeadership { target } = proposal.command {
@@ -169,15 +169,15 @@ impl Leader {
             if is_eviction(&proposal.command)
                 && let Some(refusal) = self.last_copy_refusal(blocker, group)
             {
-                group.send_outcome(id, ControlOutcome::Refused(refusal), ctx);
+                group.send_outcome(id, Outcome::Refused(refusal), ctx);
             } else if self.is_last_possible_voter(blocker, group, ctx) {
                 group.send_outcome(
                     id,
-                    ControlOutcome::Refused(ControlRefusal::StillVoter { node: blocker }),
+                    Outcome::Refused(Refusal::StillVoter { node: blocker }),
                     ctx,
                 );
             } else if self.blocked.len() >= ctx.settings.raft.max_proposals {
-                group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
+                group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
             } else {
                 self.blocked.push(proposal, blocker, deadline);
                 self.review_needed = true;
@@ -238,7 +238,7 @@ impl Leader {
 
     /// Refuses to evict a running voter that its region cannot replace. It may have the last
     /// replica.
-    fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<ControlRefusal> {
+    fn last_copy_refusal(&self, node: NodeId, group: &ControlGroup) -> Option<Refusal> {
         // This voter is down and may be stolen, so its eviction must stay possible.
         if self.irreplaceable.contains(&node) {
             return None;
@@ -270,7 +270,7 @@ impl Leader {
                     None => return None,
                 };
                 let reason = format!("this host may have the last copy of the {kind} {name}; first {advice}, or run `hivemind region delete {name}`");
-                Some(ControlRefusal::Invalid { reason })
+                Some(Refusal::Invalid { reason })
             })
     }
 
@@ -329,7 +329,7 @@ impl Leader {
             for blocked in self.blocked.take(|blocked| blocked.deadline <= now) {
                 group.send_outcome(
                     blocked.proposal.id,
-                    ControlOutcome::Refused(ControlRefusal::StillVoter {
+                    Outcome::Refused(Refusal::StillVoter {
                         node: blocked.blocker,
                     }),
                     ctx,

@@ -1,22 +1,20 @@
 //! The leader's checks of a command before it is appended to the log.
 
+use hivemind_types::wire::command::{AllowedProposers, Proposal, Refusal};
 use hivemind_types::ids::NodeId;
-use hivemind_types::wire::command::{AllowedProposers, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::site::Location;
 
 use crate::context::Context;
 use crate::control::ControlGroup;
 use crate::control::state::{admission, join, leave, member_updates, state_machines};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Why the leader refuses a proposal, if it does.
 pub(super) fn refusal(
     proposal: &Proposal<ControlOperation>,
     group: &ControlGroup,
     ctx: &Context<'_>,
-) -> Option<ControlRefusal> {
+) -> Option<Refusal> {
     let proposer = proposal.id.node;
     let command = &proposal.command;
     let is_allowed = match command.proposers() {
@@ -38,26 +36,23 @@ pub(super) fn refusal(
             group
                 .state()?
                 .cluster_state
-                .require_feature(command.required_feature())
-                .err()
-                .map(ControlRefusal::from)
-        })
+                .require_features_of(command).err()})
         .or_else(|| admission_refusal(command, group, ctx))
         .or_else(|| size_refusal(command, group, ctx))
-        .or_else(|| (!is_allowed).then_some(ControlRefusal::NotAVoter))
+        .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
         .or_else(|| hold_refusal(command, group, ctx))
 }
 
 /// Refuses a misuse of the names that declare a site. Older voters do not know them, so only the
 /// leader checks this.
-fn location_refusal(command: &ControlOperation) -> Option<ControlRefusal> {
+fn location_refusal(command: &ControlOperation) -> Option<Refusal> {
     let is_valid = match command {
         ControlOperation::Join(join) => Location::is_well_formed(&join.request.features),
         ControlOperation::UpdateMember { features, .. } => Location::is_well_formed(features),
         ControlOperation::EnableFeature { feature } => !feature.declares_location(),
         _ => true,
     };
-    (!is_valid).then(|| ControlRefusal::Invalid {
+    (!is_valid).then(|| Refusal::Invalid {
         reason:
             "the name of a feature is reserved for sites; choose a name that starts with a letter"
                 .into(),
@@ -71,7 +66,7 @@ fn hold_refusal(
     command: &ControlOperation,
     group: &ControlGroup,
     ctx: &Context<'_>,
-) -> Option<ControlRefusal> {
+) -> Option<Refusal> {
     if !matches!(
         command,
         ControlOperation::HoldFeature { .. } | ControlOperation::EnableFeature { .. }
@@ -81,17 +76,15 @@ fn hold_refusal(
     let state = &group.log_tail().final_state(ctx.keys)?.cluster_state;
     // A new member withdraws its site at once if the feature is off. It gets the right neighborhood
     // only when it declares the site again.
-    let enables_sites = matches!(command, ControlOperation::EnableFeature { feature } if feature.as_str() == SITES)
-        && !state.has_feature(SITES);
-    if enables_sites
-        && state
+    let enables_sites = matches!(command, ControlOperation::EnableFeature { feature } if feature.names_sites());
+if enables_sites && !state.keeps_sites() && state
             .members()
             .values()
             .any(|member| member.site().is_some())
     {
-        return Some(ControlRefusal::Busy);
+        return Some(Refusal::Busy);
     }
-    state.hold_conflict(command).map(ControlRefusal::from)
+    state.hold_conflict(command)
 }
 
 /// Refuses joins, enrollments and updates of members that would be refused when applied. Any node
@@ -101,7 +94,7 @@ fn admission_refusal(
     command: &ControlOperation,
     group: &ControlGroup,
     ctx: &Context<'_>,
-) -> Option<ControlRefusal> {
+) -> Option<Refusal> {
     // An outdated state could refuse what the log would accept.
     if !group.is_established() || !group.has_applied_all() {
         return None;
@@ -139,7 +132,7 @@ fn size_refusal(
     command: &ControlOperation,
     group: &ControlGroup,
     ctx: &Context<'_>,
-) -> Option<ControlRefusal> {
+) -> Option<Refusal> {
     let bytes = group.state_bytes();
     let limit = ctx.settings.control.max_state_bytes;
     let grows = match command {
@@ -148,7 +141,7 @@ fn size_refusal(
             .is_none_or(|state| !state.has_join_grant(&join.request)),
         other => other.may_enlarge_state(),
     };
-    (grows && bytes >= limit).then_some(ControlRefusal::Full {
+    (grows && bytes >= limit).then_some(Refusal::Full {
         bytes: bytes as u64,
         limit: limit as u64,
     })
@@ -171,7 +164,7 @@ pub(super) fn ended_membership(command: &ControlOperation, group: &ControlGroup)
 }
 
 /// Checks a command without regard to the state.
-fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), ControlRefusal> {
+fn validate(command: &ControlOperation, ctx: &Context<'_>) -> Result<(), Refusal> {
     if let ControlOperation::Join(join) = command {
         join::validate_join(join, ctx.keys)
     } else if let ControlOperation::Enroll(enrollment) = command {

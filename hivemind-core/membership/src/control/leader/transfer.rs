@@ -5,12 +5,12 @@
 //! proposals.
 
 use hivemind_raft::StateMachine;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::time::Time;
 
 use crate::context::Context;
 use crate::control::ControlGroup;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 /// The requested transfer, if there is one.
 #[derive(Debug, Default)]
@@ -58,7 +58,7 @@ impl LeaderTransfer {
         ctx: &mut Context<'_>,
     ) {
         if self.is_pending() {
-            return group.send_outcome(id, ControlOutcome::Refused(ControlRefusal::Busy), ctx);
+            return group.send_outcome(id, Outcome::Refused(Refusal::Busy), ctx);
         }
         let election_timeout = ctx.settings.raft.tick
             * u32::try_from(ctx.settings.raft.election_ticks).unwrap_or(u32::MAX);
@@ -90,9 +90,9 @@ impl LeaderTransfer {
 }
 
 impl TransferRequest {
-    fn start(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Option<ControlOutcome> {
+    fn start(&mut self, group: &mut ControlGroup, ctx: &Context<'_>) -> Option<Outcome> {
         if !group.is_leader() || self.deadline <= ctx.now.time {
-            return Some(ControlOutcome::Refused(ControlRefusal::Busy));
+            return Some(Outcome::Refused(Refusal::Busy));
         }
         if group.is_changing() || !group.is_established() {
             return None;
@@ -111,12 +111,12 @@ impl TransferRequest {
                 });
                 None
             }
-            Err(ControlRefusal::NotCaughtUp { .. } | ControlRefusal::NoTransferTarget)
+            Err(Refusal::NotCaughtUp { .. } | Refusal::NoTransferTarget)
                 if ctx.now.time < self.progress_known_at =>
             {
                 None
             }
-            Err(refusal) => Some(ControlOutcome::Refused(refusal)),
+            Err(refusal) => Some(Outcome::Refused(refusal)),
         }
     }
 
@@ -125,7 +125,7 @@ impl TransferRequest {
         started: StartedTransfer,
         group: &ControlGroup,
         ctx: &Context<'_>,
-    ) -> Option<ControlOutcome> {
+    ) -> Option<Outcome> {
         let is_still_leader = group.is_leader()
             && (group.term() > started.term || !group.is_transferring_leadership());
         match group.leader() {
@@ -133,17 +133,17 @@ impl TransferRequest {
                 let position = group.state().map(|state| state.cluster_state.position());
                 let is_requested = leader == started.target || self.target.is_none();
                 Some(match position {
-                    Some(position) if is_requested => ControlOutcome::Committed { position },
+                    Some(position) if is_requested => Outcome::Committed { position },
                     // A different voter than the requested one became the leader.
-                    _ => ControlOutcome::OutcomeUnknown,
+                    _ => Outcome::OutcomeUnknown,
                 })
             }
             Some(_) if is_still_leader => {
-                Some(ControlOutcome::Refused(ControlRefusal::TransferFailed {
+                Some(Outcome::Refused(Refusal::TransferFailed {
                     node: started.target,
                 }))
             }
-            Some(_) | None if self.deadline <= ctx.now.time => Some(ControlOutcome::OutcomeUnknown),
+            Some(_) | None if self.deadline <= ctx.now.time => Some(Outcome::OutcomeUnknown),
             Some(_) | None => None,
         }
     }
@@ -155,9 +155,9 @@ pub(super) fn choose_target(
     requested: Option<NodeId>,
     group: &ControlGroup,
     ctx: &Context<'_>,
-) -> Result<NodeId, ControlRefusal> {
+) -> Result<NodeId, Refusal> {
     let Some(state) = group.state() else {
-        return Err(ControlRefusal::Degraded);
+        return Err(Refusal::Degraded);
     };
     let cluster_state = &state.cluster_state;
     let reachable = group.reachable_nodes(ctx);
@@ -169,14 +169,14 @@ pub(super) fn choose_target(
     let time = group.log_time(ctx);
     match requested {
         Some(node) if cluster_state.member(node).is_none() => {
-            Err(ControlRefusal::NotAMember { node })
+            Err(Refusal::NotAMember { node })
         }
-        Some(node) if node == group.node() => Err(ControlRefusal::AlreadyLeader { node }),
-        Some(node) if !stays(node) => Err(ControlRefusal::NotVoting { node }),
+        Some(node) if node == group.node() => Err(Refusal::AlreadyLeader { node }),
+        Some(node) if !stays(node) => Err(Refusal::NotVoting { node }),
         Some(node) if cluster_state.is_restarting(node, time) => {
-            Err(ControlRefusal::Restarting { node })
+            Err(Refusal::Restarting { node })
         }
-        Some(node) if !is_ready(node) => Err(ControlRefusal::NotCaughtUp { node }),
+        Some(node) if !is_ready(node) => Err(Refusal::NotCaughtUp { node }),
         Some(node) => Ok(node),
         None => {
             let fits = |node: &NodeId| {
@@ -188,7 +188,7 @@ pub(super) fn choose_target(
             let targets = cluster_state.voters().filter(fits);
             targets
                 .max_by_key(|node| (group.progress(*node).matched, std::cmp::Reverse(*node)))
-                .ok_or(ControlRefusal::NoTransferTarget)
+                .ok_or(Refusal::NoTransferTarget)
         }
     }
 }

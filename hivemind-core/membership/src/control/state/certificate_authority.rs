@@ -2,15 +2,14 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{CA_OVERLAP, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Digest256, NodeId};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
-use hivemind_types::wire::command::CA_OVERLAP;
 use hivemind_types::wire::event::Event;
 
 use super::Decision;
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Announces the next CA. The proposing voter has verified the certificates; the replicated state
 /// does not interpret them.
@@ -24,13 +23,13 @@ pub(super) fn announce(
         return Ok(None);
     }
     if trust.former().is_some() {
-        return Err(ControlRefusal::FormerCaTrusted);
+        return Err(Refusal::FormerCaTrusted);
     }
     if trust.current().is_some_and(|current| current != present) {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     if next.certificate == *present {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: "the next certificate authority equals the current one; create a new one"
                 .into(),
         });
@@ -48,7 +47,7 @@ pub(super) fn report_key(
 ) -> Decision {
     let trust = cluster_state.trusted_cas();
     if !cluster_state.raft_members().contains_key(&node) {
-        return Err(ControlRefusal::NotVoting { node });
+        return Err(Refusal::NotVoting { node });
     }
     if trust.ca_key_held_by(node) == Some(authority) {
         return Ok(None);
@@ -58,7 +57,7 @@ pub(super) fn report_key(
         .present()
         .is_none_or(|present| present.digest() == authority);
     if !is_known && next.is_none_or(|next| next.digest() != authority) {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     Ok(Some(Event::CaChanged(CaChange::KeyHeld {
         node,
@@ -74,11 +73,11 @@ pub(super) fn retire(
     now: Timestamp,
 ) -> Decision {
     if cluster_state.trusted_cas().former().is_none() {
-        return Err(ControlRefusal::NoFormerCa);
+        return Err(Refusal::NoFormerCa);
     }
     let passed = Duration::from_millis(now.0.saturating_sub(changed_at.0));
     match CA_OVERLAP.checked_sub(passed) {
-        Some(left) if !early && !left.is_zero() => Err(ControlRefusal::CaOverlap { left }),
+        Some(left) if !early && !left.is_zero() => Err(Refusal::CaOverlap { left }),
         Some(_) | None => Ok(Some(Event::CaChanged(CaChange::Retired))),
     }
 }

@@ -1,9 +1,9 @@
 //! Sets the log clock back, after the wall clocks of the voters were ahead.
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::time::Timestamp;
 
 use super::{Decision, ReplicatedState};
-use crate::protocol::control_outcome::ControlRefusal;
 
 impl ReplicatedState {
     /// Sets the log clock back to `to`. Stored times that would be in the future move with it, so a
@@ -11,7 +11,7 @@ impl ReplicatedState {
     pub(super) fn set_clock_back(&mut self, to: Timestamp) -> Decision {
         // All nodes know the deadline of a restart, so it cannot move without an event.
         if let Some(node) = self.cluster_state.first_restarting() {
-            return Err(ControlRefusal::Restarting { node });
+            return Err(Refusal::Restarting { node });
         }
         let Some(step) = self.log_time.0.checked_sub(to.0) else {
             return Ok(None);

@@ -1,25 +1,25 @@
 //! Decides the command that drops old events and advances the epoch.
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::Index;
 use hivemind_types::wire::event::Event;
 
 use super::Decision;
-use crate::protocol::control_outcome::ControlRefusal;
 
 pub(super) fn advance_epoch(cluster_state: &ClusterState, floor: Index) -> Decision {
     if floor <= cluster_state.floor() {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     let last = cluster_state.position().index;
     if floor > last.next() {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!("the floor {floor} is above the last event {last}"),
         });
     }
     match cluster_state.epoch().number.checked_add(1) {
         Some(number) => Ok(Some(Event::EpochAdvanced { number, floor })),
-        None => Err(ControlRefusal::Invalid {
+        None => Err(Refusal::Invalid {
             reason: "the epoch number has reached its maximum".into(),
         }),
     }

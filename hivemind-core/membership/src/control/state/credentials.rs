@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::{ClusterState, KnownCredential};
 use hivemind_types::ids::Digest256;
 use hivemind_types::time::Timestamp;
@@ -12,12 +13,10 @@ use hivemind_types::wire::credential_terms::{
     CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_KEPT_SECRETS, MAX_LIFETIME, Period,
 };
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::{CREDENTIALS_2, V0_1_3};
 use hivemind_types::wire::feature_hold::held_feature;
 use hivemind_types::wire::grants::Grants;
 
 use super::{DecidedEvent, Decision, DetailedDecision};
-use crate::protocol::control_outcome::ControlRefusal;
 
 const ONLY_MONITORING: &str =
     "a credential for monitoring cannot have a right or grants; create another one for these";
@@ -53,8 +52,6 @@ pub(super) fn issue(
     is_for_monitoring: bool,
     now: Timestamp,
 ) -> DetailedDecision {
-    cluster_state.require_feature(Some(CREDENTIALS_2))?;
-    cluster_state.require_feature(credential.grants.required_feature())?;
     if is_for_monitoring && (credential.right.is_some() || credential.grants != Grants::default()) {
         return Err(invalid(ONLY_MONITORING));
     }
@@ -78,7 +75,7 @@ pub(super) fn change(
     let known = cluster_state
         .credential_table()
         .get(id)
-        .ok_or(ControlRefusal::NoSuchCredential { id })?;
+        .ok_or(Refusal::NoSuchCredential { id })?;
     if known.credential.right == right && known.credential.grants == *grants {
         return Ok(None);
     }
@@ -99,7 +96,7 @@ pub(super) fn change(
 
 pub(super) fn revoke(cluster_state: &ClusterState, id: CredentialId) -> Decision {
     if cluster_state.credential_table().get(id).is_none() {
-        return Err(ControlRefusal::NoSuchCredential { id });
+        return Err(Refusal::NoSuchCredential { id });
     }
     Ok(Some(Event::CredentialsChanged(CredentialChange::Revoked {
         id,
@@ -158,7 +155,7 @@ pub(super) fn rotate(
         )));
     }
     // After a rotation without an overlap, no former secret delivers queued events any more.
-    let serves_queues = cluster_state.has_feature(V0_1_3) && !overlap.length().is_zero();
+    let serves_queues = cluster_state.has_rules_of_0_1_3() && !overlap.length().is_zero();
     let kept = if serves_queues {
         MAX_KEPT_SECRETS
     } else {
@@ -241,15 +238,14 @@ fn replace_terms(
 fn find(
     cluster_state: &ClusterState,
     id: CredentialId,
-) -> Result<KnownCredential<'_>, ControlRefusal> {
-    cluster_state.require_feature(Some(CREDENTIALS_2))?;
+) -> Result<KnownCredential<'_>, Refusal> {
     let known = cluster_state.credential_table().get(id);
     known
         .filter(|known| held_feature(id, known.credential).is_none())
-        .ok_or(ControlRefusal::NoSuchCredential { id })
+        .ok_or(Refusal::NoSuchCredential { id })
 }
 
-fn period(start: Timestamp, length: Duration) -> Result<Period, ControlRefusal> {
+fn period(start: Timestamp, length: Duration) -> Result<Period, Refusal> {
     if length > MAX_LIFETIME {
         return Err(invalid(
             "a lifetime or overlap is at most 3660 days; choose a shorter one",
@@ -261,7 +257,7 @@ fn period(start: Timestamp, length: Duration) -> Result<Period, ControlRefusal> 
 fn require_new_secret(
     cluster_state: &ClusterState,
     hash: &Digest256,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     if *hash == Digest256::default()
         || cluster_state
             .credential_table()
@@ -280,7 +276,7 @@ pub(super) fn require_free_label(
     cluster_state: &ClusterState,
     id: CredentialId,
     label: &Label,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     if cluster_state
         .credential_table()
         .iter()
@@ -293,7 +289,7 @@ pub(super) fn require_free_label(
     Ok(())
 }
 
-fn require_capacity(cluster_state: &ClusterState) -> Result<(), ControlRefusal> {
+fn require_capacity(cluster_state: &ClusterState) -> Result<(), Refusal> {
     if cluster_state.credentials().len() >= MAX_CREDENTIALS {
         return Err(invalid(format!(
             "there are already {MAX_CREDENTIALS} credentials; revoke some first"
@@ -302,8 +298,8 @@ fn require_capacity(cluster_state: &ClusterState) -> Result<(), ControlRefusal> 
     Ok(())
 }
 
-fn invalid(reason: impl Into<String>) -> ControlRefusal {
-    ControlRefusal::Invalid {
+fn invalid(reason: impl Into<String>) -> Refusal {
+    Refusal::Invalid {
         reason: reason.into(),
     }
 }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{FeatureName, MAX_FEATURES, MAX_LACKING};
 
 use super::Decision;
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Enables a feature that all members support. It cannot be disabled, since the log and other data
 /// may already depend on it.
@@ -17,7 +17,7 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
         return Ok(None);
     }
     if cluster_state.features().len() >= MAX_FEATURES {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!("{MAX_FEATURES} features are already enabled, which is the maximum"),
         });
     }
@@ -33,7 +33,7 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
             feature: feature.clone(),
         }))
     } else {
-        Err(ControlRefusal::FeatureUnsupported {
+        Err(Refusal::FeatureUnsupported {
             feature: feature.clone(),
             members,
         })
@@ -44,25 +44,25 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
 pub(super) fn require_enabled(
     cluster_state: &ClusterState,
     features: &BTreeSet<FeatureName>,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     validate_features(features)?;
     let lacking: Vec<FeatureName> = cluster_state.lacking(features).take(MAX_LACKING).collect();
     if lacking.is_empty() {
         Ok(())
     } else {
-        Err(ControlRefusal::MissingFeatures { features: lacking })
+        Err(Refusal::MissingFeatures { features: lacking })
     }
 }
 
 /// Checks the number of features that a node supports.
 ///
 /// # Errors
-/// [`ControlRefusal::Invalid`]. The node is at fault.
+/// [`Refusal::Invalid`]. The node is at fault.
 pub(in crate::control) fn validate_features(
     features: &BTreeSet<FeatureName>,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     if features.len() > MAX_FEATURES {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!(
                 "the node supports {} features, more than {MAX_FEATURES}",
                 features.len()

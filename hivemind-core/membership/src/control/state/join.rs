@@ -1,5 +1,6 @@
 //! Decides the command with which an enrolled node joins the cluster.
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::keys::{Keys, Purpose};
@@ -11,7 +12,6 @@ use hivemind_types::wire::member_info::{
 use serde::{Deserialize, Serialize};
 
 use super::{Decision, ReplicatedState, features};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The number of granted joins to remember, for nodes that retry their request.
 const MAX_JOIN_GRANTS: usize = 4096;
@@ -61,11 +61,11 @@ impl JoinGrants {
 /// this before it appends the command to the log.
 ///
 /// # Errors
-/// [`ControlRefusal::Invalid`]. The joining node is at fault.
+/// [`Refusal::Invalid`]. The joining node is at fault.
 pub(in crate::control) fn validate_join(
     join: &SignedJoin,
     keys: &dyn Keys,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     let request = &join.request;
     if request.addresses.len() > MAX_ADDRESSES {
         return invalid(format!(
@@ -85,8 +85,8 @@ pub(in crate::control) fn validate_join(
 /// Checks the number of roles and the size of their lists.
 ///
 /// # Errors
-/// [`ControlRefusal::Invalid`]. The node is at fault.
-pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), ControlRefusal> {
+/// [`Refusal::Invalid`]. The node is at fault.
+pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), Refusal> {
     if !hivemind_types::internal::fit_one_host(roles.iter().map(|role| &role.name)) {
         return invalid(format!(
             "a host has at most {MAX_ROLES} regions and {MAX_ROLES} roles; move some to another host"
@@ -114,8 +114,8 @@ fn longest_list(role: &RoleSpec) -> usize {
     .unwrap_or(0)
 }
 
-fn invalid(reason: String) -> Result<(), ControlRefusal> {
-    Err(ControlRefusal::Invalid { reason })
+fn invalid(reason: String) -> Result<(), Refusal> {
+    Err(Refusal::Invalid { reason })
 }
 
 impl ReplicatedState {
@@ -137,7 +137,7 @@ impl ReplicatedState {
         {
             // Only its enrollment reserves the name of a host that is down.
             if !self.cluster_state.is_dormant(owner.node) || supersedes.is_some() {
-                return Err(ControlRefusal::NameInUse {
+                return Err(Refusal::NameInUse {
                     name: request.name.clone(),
                     owner: owner.key,
                 });
@@ -147,7 +147,7 @@ impl ReplicatedState {
         if let Some(old) =
             supersedes.filter(|old| self.cluster_state.raft_members().contains_key(old))
         {
-            return Err(ControlRefusal::StillVoter { node: old });
+            return Err(Refusal::StillVoter { node: old });
         }
         let is_permitted = |roles, voter| {
             self.admission
@@ -203,9 +203,9 @@ impl ReplicatedState {
     pub(in crate::control) fn check_join_allowed(
         &self,
         request: &JoinRequest,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         if self.admission.revoked_keys.contains(&request.key) {
-            return Err(ControlRefusal::Revoked);
+            return Err(Refusal::Revoked);
         }
         if self.has_join_grant(request) {
             return Ok(());
@@ -216,7 +216,7 @@ impl ReplicatedState {
             .membership_of(request)
             .filter(|node| request.previous != Some(*node))
         {
-            return Err(ControlRefusal::StillMember { node });
+            return Err(Refusal::StillMember { node });
         }
         // A host whose settings have more than it may do joins without that, and shows it as a
         // problem.

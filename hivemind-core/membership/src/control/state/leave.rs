@@ -1,16 +1,15 @@
 //! Decides the command that ends a membership.
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
-use hivemind_types::wire::feature::V0_1_3;
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::admission::AdmissionState;
 use super::neighborhoods::site_of;
 use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The maximum number of reporters in the reason of a leave.
 pub(in crate::control) const MAX_REPORTERS: usize = 64;
@@ -26,10 +25,10 @@ const MAX_SEARCHED_EVENTS: usize = 100;
 const MAX_REMOVAL_MS: u64 = 60_000;
 
 /// Validates the reason of a leave without regard to the state.
-pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), ControlRefusal> {
+pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Refusal> {
     match reason {
         LeaveReason::Failed { reporters } if reporters.len() > MAX_REPORTERS => {
-            Err(ControlRefusal::Invalid {
+            Err(Refusal::Invalid {
                 reason: format!(
                     "the reason names {} reporters, more than {MAX_REPORTERS}",
                     reporters.len()
@@ -48,7 +47,7 @@ pub(super) fn keeps_id(node: NodeId, state: &ClusterState, admission: &Admission
         return false;
     };
     let is_expected_back = !admission.ephemeral.has_host(&member.key) && !state.is_lost_voter(node);
-    state.has_feature(V0_1_3) && site_of(member, state).is_some() && is_expected_back
+    state.has_rules_of_0_1_3() && site_of(member, state).is_some() && is_expected_back
 }
 
 impl ReplicatedState {
@@ -56,7 +55,7 @@ impl ReplicatedState {
     pub(super) fn make_dormant(&mut self, node: NodeId, reporters: &[NodeId]) -> DetailedDecision {
         let key = self.cluster_state.require_member(node)?.key;
         if self.cluster_state.is_restarting(node, self.log_time) {
-            return Err(ControlRefusal::Restarting { node });
+            return Err(Refusal::Restarting { node });
         }
         if self.cluster_state.has_failed(node) && !self.cluster_state.is_cut_off(node) {
             return Ok(None);
@@ -131,13 +130,13 @@ impl ReplicatedState {
         }
         let key = self.cluster_state.require_member(node)?.key;
         if self.cluster_state.raft_members().contains_key(&node) {
-            return Err(ControlRefusal::StillVoter { node });
+            return Err(Refusal::StillVoter { node });
         }
         match reason {
             LeaveReason::Failed { .. } => {
                 validate_reason(reason)?;
                 if self.cluster_state.is_restarting(node, self.log_time) {
-                    return Err(ControlRefusal::Restarting { node });
+                    return Err(Refusal::Restarting { node });
                 }
                 self.admission
                     .enrolled_keys

@@ -4,19 +4,18 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{MAX_RESTART_GRACE, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::command::MAX_RESTART_GRACE;
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::{FeatureName, V0_1_3};
+use hivemind_types::wire::feature::{FeatureName};
 use hivemind_types::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
 use hivemind_types::wire::site::HostDatacenter;
 
 use super::features::{require_enabled, validate_features};
 use super::join::validate_roles;
 use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Whether a voter or learner that has failed must still be marked. It may have failed while its
 /// site was partitioned.
@@ -35,7 +34,7 @@ pub(super) fn announce_restart(
 ) -> Decision {
     cluster_state.require_member(node)?;
     if grace > MAX_RESTART_GRACE {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!(
                 "the restart takes {} s, longer than {} s",
                 grace.as_secs(),
@@ -108,14 +107,14 @@ pub(super) fn expire_restart(
 pub(in crate::control) fn validate_update(
     roles: &[RoleSpec],
     features: &BTreeSet<FeatureName>,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     validate_roles(roles)?;
     validate_features(features)
 }
 
 impl ReplicatedState {
     /// Replaces the roles, the eligibility to vote and the features of a member.
-    pub(super) fn update_member(
+    pub(in crate::control) fn update_member(
         &self,
         node: NodeId,
         roles: &[RoleSpec],
@@ -151,7 +150,7 @@ impl ReplicatedState {
         roles: &[RoleSpec],
         voter_eligible: bool,
         features: &BTreeSet<FeatureName>,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         let known = self.cluster_state.require_member(node)?;
         self.admission.fixed_sites.check_update(known, features)?;
         if !voter_eligible && self.cluster_state.raft_members().contains_key(&node) {
@@ -170,7 +169,7 @@ pub(super) fn update_addresses(
 ) -> Decision {
     let known = cluster_state.require_member(node)?;
     if addresses.len() > MAX_ADDRESSES {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!(
                 "the member has {} addresses, more than {MAX_ADDRESSES}",
                 addresses.len()
@@ -178,7 +177,7 @@ pub(super) fn update_addresses(
         });
     }
     if seq <= known.address_seq {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     let member = MemberInfo {
         addresses: addresses.to_vec(),
@@ -203,7 +202,6 @@ pub(super) fn declare_datacenter(
     node: NodeId,
     datacenter: &HostDatacenter,
 ) -> DetailedDecision {
-    cluster_state.require_feature(Some(V0_1_3))?;
     let member = cluster_state.require_member(node)?.clone();
     if cluster_state.declared_datacenter(&member.key) == Some(datacenter) {
         return Ok(None);

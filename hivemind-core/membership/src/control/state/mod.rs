@@ -15,11 +15,12 @@ mod credentials;
 pub(super) mod features;
 pub(super) mod join;
 pub(super) mod leave;
-pub mod legacy;
+
 pub(super) mod member_updates;
 mod neighborhoods;
 mod recovery;
 mod regions;
+pub mod replay;
 mod replication;
 pub(super) mod snapshot_format;
 mod state_encoder;
@@ -28,6 +29,7 @@ pub(super) mod stored_events;
 mod timing;
 pub(super) mod voters;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, ProposalId};
@@ -37,12 +39,10 @@ use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::ephemeral::refuse_votes;
 use hivemind_types::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
-use hivemind_types::wire::feature::HOSTS_2;
 use hivemind_types::wire::feature_hold;
 use hivemind_types::wire::member_info::MemberInfo;
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use admission::{AdmissionState, NewToken};
 use join::JoinGrants;
 use stored_events::StoredEvents;
@@ -53,10 +53,10 @@ const MAX_OUTCOMES: usize = 2048;
 
 /// The event of a command, or why it is refused. `Ok(None)` means that it has no effect, or only
 /// changes a part of the state that is not published. A refused command changes nothing.
-type Decision = Result<Option<Event>, ControlRefusal>;
+pub(super) type Decision = Result<Option<Event>, Refusal>;
 
 /// A [`Decision`] whose event can have a detail.
-type DetailedDecision = Result<Option<DecidedEvent>, ControlRefusal>;
+type DetailedDecision = Result<Option<DecidedEvent>, Refusal>;
 
 /// What a command adds to the event log.
 struct DecidedEvent {
@@ -84,7 +84,7 @@ pub struct ReplicatedState {
     pub admission: AdmissionState,
     /// The time of the last command by the log clock.
     pub log_time: Timestamp,
-    pub(crate) recent_outcomes: BoundedMap<ProposalId, ControlOutcome, MAX_OUTCOMES>,
+    pub(crate) recent_outcomes: BoundedMap<ProposalId, Outcome, MAX_OUTCOMES>,
     pub(crate) voters: VoterState,
     /// The time at which the current CA replaced the former one.
     pub ca_changed_at: Timestamp,
@@ -118,7 +118,7 @@ impl ReplicatedState {
         reason = "the compiler does not check an open enum of another crate"
     )]
     fn decide(&mut self, command: &ControlOperation, keys: &dyn Keys) -> DetailedDecision {
-        regions::check_released_role_limit(&self.cluster_state, command)?;
+        replay::check(&self.cluster_state, command)?;
         let ReplicatedState {
             cluster_state,
             admission,
@@ -190,8 +190,6 @@ impl ReplicatedState {
                 uses,
                 forget_after,
             } => {
-                cluster_state.require_feature(Some(HOSTS_2))?;
-                cluster_state.require_feature(permissions.grants.required_feature())?;
                 let forget_after = Some(*forget_after);
                 admission.create_token(
                     NewToken {
@@ -250,7 +248,6 @@ impl ReplicatedState {
                 ttl,
                 is_for_monitoring,
             } => {
-                cluster_state.require_feature(command.required_feature())?;
                 credentials::require_free_label(cluster_state, *id, &credential.label)?;
                 return credentials::issue(
                     cluster_state,
@@ -321,7 +318,6 @@ impl ReplicatedState {
                 regions::create(cluster_state, name, *voters)
             }
             ControlOperation::CreateStateMachine { name, voters } => {
-                cluster_state.require_feature(command.required_feature())?;
                 regions::create_with(cluster_state, name, *voters, regions::Content::StateMachine)
             }
             ControlOperation::DeclareStateMachines { node, names } => {
@@ -331,7 +327,6 @@ impl ReplicatedState {
                 return state_machines::adopt(cluster_state, *node, name, voters);
             }
             ControlOperation::ResizeRegion { name, voters } => {
-                cluster_state.require_feature(command.required_feature())?;
                 regions::resize(cluster_state, name, *voters)
             }
             ControlOperation::DeleteRegion { name } => regions::delete(cluster_state, name),
@@ -354,7 +349,6 @@ impl ReplicatedState {
                 group,
                 voters,
             } => {
-                cluster_state.require_feature(command.required_feature())?;
                 regions::adopt(
                     cluster_state,
                     *node,
@@ -369,7 +363,6 @@ impl ReplicatedState {
                 size,
                 replaces,
             } => {
-                cluster_state.require_feature(command.required_feature())?;
                 regions::continue_with_copy(cluster_state, *node, (name.clone(), *size), *replaces)
             }
             ControlOperation::SetLeaderSite { region, site } => {
@@ -382,11 +375,9 @@ impl ReplicatedState {
                 return timing::set_time_away(cluster_state, site, *time);
             }
             ControlOperation::FixTokenSite { id, site } => {
-                cluster_state.require_feature(command.required_feature())?;
                 admission.fix_token_site(*id, site)
             }
             ControlOperation::FixHostSite { key, site } => {
-                cluster_state.require_feature(command.required_feature())?;
                 admission.fix_host_site(*key, site.as_ref(), cluster_state)
             }
             ControlOperation::HoldFeature { feature } => credentials::create(
@@ -397,7 +388,7 @@ impl ReplicatedState {
             ControlOperation::ReleaseFeature { feature } => {
                 credentials::revoke(cluster_state, feature_hold::id(feature))
             }
-            ControlOperation::TransferLeadership { .. } => Err(ControlRefusal::Invalid {
+            ControlOperation::TransferLeadership { .. } => Err(Refusal::Invalid {
                 reason: "a leadership transfer is not applied from the log".into(),
             }),
             _ => unreachable!("each operation has an arm"),

@@ -11,7 +11,6 @@ use hivemind_types::cluster_state::{ClusterState, Neighborhood};
 use hivemind_types::ids::{NeighborhoodId, NodeId};
 use hivemind_types::keys;
 use hivemind_types::wire::event::{Event, LogEvent};
-use hivemind_types::wire::feature::SITES;
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::ReplicatedState;
@@ -19,7 +18,7 @@ use super::ReplicatedState;
 /// The site that counts for the placement of a member. Older voters know no sites, and all voters
 /// must decide alike.
 pub(super) fn site_of<'a>(member: &'a MemberInfo, state: &ClusterState) -> Option<&'a str> {
-    if !state.has_feature(SITES) {
+    if !state.keeps_sites() {
         return None;
     }
     member.site()
@@ -28,7 +27,7 @@ pub(super) fn site_of<'a>(member: &'a MemberInfo, state: &ClusterState) -> Optio
 /// The sizes and ids of the neighborhoods of each site, the smallest first. An empty neighborhood
 /// has no site.
 fn by_site(state: &ClusterState) -> BTreeMap<Option<&str>, Vec<(usize, NeighborhoodId)>> {
-    let has_sites = state.has_feature(SITES);
+    let has_sites = state.keeps_sites();
     let mut sites: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (&id, neighborhood) in state.neighborhoods() {
         let site = if has_sites {
@@ -162,7 +161,7 @@ impl ReplicatedState {
     }
 
     pub(super) fn changes_site(&self, updated: &MemberInfo) -> bool {
-        self.cluster_state.has_feature(SITES)
+        self.cluster_state.keeps_sites()
             && self.cluster_state.site_of(updated.node) != updated.site()
     }
 

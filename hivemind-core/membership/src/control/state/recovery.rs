@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{GroupId, NeighborhoodId, NodeId};
 use hivemind_types::time::Timestamp;
@@ -19,7 +20,6 @@ use super::admission::AdmissionState;
 use super::join::JoinGrants;
 use super::stored_events::StoredEvents;
 use super::{ReplicatedState, features};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The other members may take this long to follow a new generation before they count as failed.
 const FOLLOW_TIME: Duration = Duration::from_secs(120);
@@ -31,8 +31,8 @@ impl ReplicatedState {
     /// replaces it. `copied` are the regions of which the node has the data in the backup.
     ///
     /// # Errors
-    /// [`ControlRefusal::MissingFeatures`]: the binary of the new voter is too old.
-    /// [`ControlRefusal::StillMember`]: its key is not new. [`ControlRefusal::Invalid`]: the list
+    /// [`Refusal::MissingFeatures`]: the binary of the new voter is too old.
+    /// [`Refusal::StillMember`]: its key is not new. [`Refusal::Invalid`]: the list
     /// of revoked keys is full.
     pub fn restore(
         mut self,
@@ -40,10 +40,10 @@ impl ReplicatedState {
         now: Timestamp,
         recovery: SignedRecovery,
         (new_ca, copied): (Option<(CertificateBytes, NextCa)>, &[GroupId]),
-    ) -> Result<(NodeId, ReplicatedState), ControlRefusal> {
+    ) -> Result<(NodeId, ReplicatedState), Refusal> {
         features::require_enabled(&self.cluster_state, &voter.features)?;
         if let Some(member) = self.cluster_state.member_by_key(&voter.key) {
-            return Err(ControlRefusal::StillMember { node: member.node });
+            return Err(Refusal::StillMember { node: member.node });
         }
         let former = self
             .cluster_state

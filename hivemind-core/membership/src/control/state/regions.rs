@@ -6,17 +6,16 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{GroupId, NodeId};
-use hivemind_types::wire::control_operation::ControlOperation;
+
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::{FeatureName, SITES, V0_1_3};
-use hivemind_types::wire::member_info::{MAX_ROLES, MemberInfo};
+use hivemind_types::wire::member_info::{ MemberInfo};
 use hivemind_types::wire::region::{MAX_LEAVING, RegionInfo, RegionName, is_valid_size};
 use hivemind_types::wire::site::SiteName;
 
 use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// What a region replicates.
 #[derive(Clone, Copy)]
@@ -59,10 +58,10 @@ pub(super) fn create_with(
     content: Content,
 ) -> Decision {
     if name.is_global() || cluster_state.region(name).is_some() {
-        return Err(ControlRefusal::RegionExists { name: name.clone() });
+        return Err(Refusal::RegionExists { name: name.clone() });
     }
     if !is_valid_size(voters) {
-        return Err(ControlRefusal::RegionSize);
+        return Err(Refusal::RegionSize);
     }
     let group = new_group(cluster_state, content)?;
     change(
@@ -72,28 +71,6 @@ pub(super) fn create_with(
     )
 }
 
-/// Version 0.1.2 counts the regions of a host among its roles. Until the feature is on, all voters
-/// must refuse what it refuses.
-pub(super) fn check_released_role_limit(
-    cluster_state: &ClusterState,
-    operation: &ControlOperation,
-) -> Result<(), ControlRefusal> {
-    let roles = match operation {
-        ControlOperation::Join(join) => join.request.roles.len(),
-        ControlOperation::Enroll(signed) => signed.enrollment.roles.len(),
-        ControlOperation::UpdateMember { roles, .. } => roles.len(),
-        ControlOperation::CreateToken { permissions, .. }
-        | ControlOperation::CreateEphemeralToken { permissions, .. }
-        | ControlOperation::SetPermissions { permissions, .. } => permissions.roles.len(),
-        _ => 0,
-    };
-    if roles > MAX_ROLES && !cluster_state.has_feature(V0_1_3) {
-        return invalid(format!(
-            "a host has at most {MAX_ROLES} roles and regions together, until the feature {V0_1_3} is enabled"
-        ));
-    }
-    Ok(())
-}
 
 /// A region without voters.
 pub(super) fn new_region(
@@ -101,7 +78,7 @@ pub(super) fn new_region(
     group: GroupId,
     name: RegionName,
     size: u8,
-) -> Result<RegionInfo, ControlRefusal> {
+) -> Result<RegionInfo, Refusal> {
     if !cluster_state.has_room_for(group) {
         let limit = cluster_state.limit_for(group);
         return invalid(format!(
@@ -126,9 +103,9 @@ pub(super) fn new_region(
 pub(super) fn resize(cluster_state: &ClusterState, name: &RegionName, size: u8) -> Decision {
     let (group, region) = cluster_state
         .region(name)
-        .ok_or(ControlRefusal::NoSuchRegion)?;
+        .ok_or(Refusal::NoSuchRegion)?;
     if !is_valid_size(size) {
-        return Err(ControlRefusal::RegionSize);
+        return Err(Refusal::RegionSize);
     }
     if region.size == size {
         return Ok(None);
@@ -151,7 +128,7 @@ pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decisio
     }
     let (group, region) = cluster_state
         .region(name)
-        .ok_or(ControlRefusal::NoSuchRegion)?;
+        .ok_or(Refusal::NoSuchRegion)?;
     Ok(Some(Event::RegionDeleted {
         group,
         name: name.clone(),
@@ -168,13 +145,12 @@ pub(super) fn set_leader_site(
     if cluster_state.leader_site(region.as_str()) == site.map(SiteName::as_str) {
         return Ok(None);
     }
-    let feature = FeatureName::new(SITES).expect("a known feature has a valid name");
     let detail = EventDetail::LeaderSiteChanged {
         region: region.clone(),
         site: site.cloned(),
     };
     Ok(Some(DecidedEvent {
-        event: Event::FeatureEnabled { feature },
+        event: super::replay::event_of_site(),
         detail: Some(detail),
     }))
 }
@@ -187,12 +163,12 @@ pub(super) fn set_voters(
     let region = cluster_state
         .regions()
         .get(&group)
-        .ok_or(ControlRefusal::NoSuchRegion)?;
+        .ok_or(Refusal::NoSuchRegion)?;
     if voters.is_empty() || *voters == region.voters {
         return Ok(None);
     }
     if let Some(&node) = voters.iter().find(|node| !cluster_state.is_member(**node)) {
-        return Err(ControlRefusal::NotAMember { node });
+        return Err(Refusal::NotAMember { node });
     }
     let leaving: BTreeSet<NodeId> = region
         .members()
@@ -230,7 +206,7 @@ pub(super) fn confirm_voters(
     let region = cluster_state
         .regions()
         .get(&group)
-        .ok_or(ControlRefusal::NoSuchRegion)?;
+        .ok_or(Refusal::NoSuchRegion)?;
     if !region.has_member(node) {
         return invalid(format!(
             "{node} is not a voter of the region {}",
@@ -259,7 +235,7 @@ pub(super) fn recover(cluster_state: &ClusterState, node: NodeId, group: GroupId
     let region = cluster_state
         .regions()
         .get(&group)
-        .ok_or(ControlRefusal::NoSuchRegion)?;
+        .ok_or(Refusal::NoSuchRegion)?;
     if !cluster_state.may_recover_region(node, region) {
         return invalid(format!(
             "{node} is not a voter of the region {}",
@@ -310,12 +286,12 @@ pub(super) fn continue_with_copy(
     cluster_state.require_member(node)?;
     let known = cluster_state.region(&name);
     let is_forgotten_state_machine = known.is_none()
-        && cluster_state.has_feature(V0_1_3)
+        && cluster_state.has_rules_of_0_1_3()
         && replaces.is_some_and(|group| {
             group.is_state_machine() && !cluster_state.regions().contains_key(&group)
         });
     if known.map(|(group, _)| group) != replaces && !is_forgotten_state_machine {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     if !cluster_state.may_have_region(node, &name) {
         return invalid(format!("{node} does not take part in the region {name}"));
@@ -340,7 +316,7 @@ pub(super) fn adopt(
 ) -> Decision {
     cluster_state.require_member(node)?;
     if !cluster_state.may_adopt_region(node, &name, group) || !reported.contains(&node) {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     let voters: BTreeSet<NodeId> = reported
         .iter()
@@ -401,12 +377,12 @@ impl ReplicatedState {
     }
 
     /// Continues a region with the replica that `node` has from a backup, even if its voters run.
-    pub fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), ControlRefusal> {
+    pub fn go_back_to_copy(&mut self, group: GroupId, node: NodeId) -> Result<(), Refusal> {
         let region = self
             .cluster_state
             .regions()
             .get(&group)
-            .ok_or(ControlRefusal::NoSuchRegion)?
+            .ok_or(Refusal::NoSuchRegion)?
             .clone();
         let event = continue_on(&self.cluster_state, node, region, group)?;
         event
@@ -419,12 +395,12 @@ impl ReplicatedState {
 pub(super) fn new_group(
     cluster_state: &ClusterState,
     content: Content,
-) -> Result<GroupId, ControlRefusal> {
+) -> Result<GroupId, Refusal> {
     let next = match content {
         Content::Records => cluster_state.next_region(),
         Content::StateMachine => cluster_state.next_state_machine(),
     };
-    next.ok_or_else(|| ControlRefusal::Invalid {
+    next.ok_or_else(|| Refusal::Invalid {
         reason: "the cluster has created too many regions".into(),
     })
 }
@@ -453,6 +429,6 @@ pub(super) fn change(cluster_state: &ClusterState, group: GroupId, region: Regio
     }))
 }
 
-fn invalid<T>(reason: String) -> Result<T, ControlRefusal> {
-    Err(ControlRefusal::Invalid { reason })
+fn invalid<T>(reason: String) -> Result<T, Refusal> {
+    Err(Refusal::Invalid { reason })
 }

@@ -1,23 +1,21 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
 use hivemind_raft::{
-    Configuration, LocalStorage, NoCatchUp, NotApplied, StateMachine, VotingChange,
+    Configuration, LocalStorage, NoCatchUp,  StateMachine, VotingChange,
 };
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{GroupId, Index, NodeId, ProposalId};
 use hivemind_types::internal::{EffectHash, ReadError};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LogEvent};
-use hivemind_types::wire::feature::V0_1_3;
 
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
 use crate::context::Context;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::GroupMessage;
 use crate::protocol::node_message::NodeMessage;
@@ -28,9 +26,9 @@ impl ReplicatedState {
         &mut self,
         proposal: &Proposal<ControlOperation>,
         keys: &dyn Keys,
-    ) -> (Vec<LogEvent>, ControlOutcome) {
+    ) -> (Vec<LogEvent>, Outcome) {
         if self.apply_converted(proposal, keys) {
-            return (Vec::new(), ControlOutcome::OutcomeUnknown);
+            return (Vec::new(), Outcome::OutcomeUnknown);
         }
         if let Some(known) = self.recent_outcomes.get(&proposal.id) {
             return (Vec::new(), known.clone());
@@ -44,14 +42,14 @@ impl ReplicatedState {
                     .unwrap_or_default();
                 (
                     events,
-                    ControlOutcome::Committed {
+                    Outcome::Committed {
                         position: self.cluster_state.position(),
                     },
                 )
             }
-            Err(refusal) => (Vec::new(), ControlOutcome::Refused(refusal)),
+            Err(refusal) => (Vec::new(), Outcome::Refused(refusal)),
         };
-        if self.cluster_state.has_feature(V0_1_3) {
+        if self.cluster_state.has_rules_of_0_1_3() {
             self.admission.note_ended_tokens(&tokens_before);
         }
         self.recent_outcomes.insert(proposal.id, outcome.clone());
@@ -65,7 +63,7 @@ impl LocalStorage for ReplicatedState {
 
 impl StateMachine for ReplicatedState {
     type Command = ControlOperation;
-    type Outcome = ControlOutcome;
+    type Outcome = Outcome;
     type Event = LogEvent;
     type Encoder = StateEncoder;
     type Message = NodeMessage;
@@ -81,7 +79,7 @@ impl StateMachine for ReplicatedState {
         &mut self,
         proposal: &Proposal<ControlOperation>,
         keys: &dyn Keys,
-    ) -> Result<(Vec<LogEvent>, ControlOutcome), ReadError> {
+    ) -> Result<(Vec<LogEvent>, Outcome), ReadError> {
         Ok(ReplicatedState::apply(self, proposal, keys))
     }
 
@@ -89,7 +87,7 @@ impl StateMachine for ReplicatedState {
         &self,
         id: ProposalId,
         _command: Option<&ControlOperation>,
-    ) -> Option<ControlOutcome> {
+    ) -> Option<Outcome> {
         self.recent_outcomes.get(&id).cloned()
     }
 
@@ -165,7 +163,7 @@ impl StateMachine for ReplicatedState {
     fn wrap(
         _group: GroupId,
         channel: Channel,
-        message: GroupMessage<ControlOperation, ControlOutcome>,
+        message: GroupMessage<ControlOperation, Outcome>,
     ) -> (Channel, NodeMessage) {
         (channel, NodeMessage::Control(message))
     }
@@ -181,17 +179,3 @@ impl ReplicatedState {
     }
 }
 
-impl From<NotApplied> for ControlOutcome {
-    fn from(reason: NotApplied) -> ControlOutcome {
-        match reason {
-            NotApplied::NoLeader => ControlOutcome::Refused(ControlRefusal::Degraded),
-            NotApplied::Busy => ControlOutcome::Refused(ControlRefusal::Busy),
-            NotApplied::TooLarge { bytes, limit } => {
-                ControlOutcome::Refused(ControlRefusal::Invalid {
-                    reason: format!("the command has {bytes} bytes, more than {limit}"),
-                })
-            }
-            NotApplied::Unknown => ControlOutcome::OutcomeUnknown,
-        }
-    }
-}

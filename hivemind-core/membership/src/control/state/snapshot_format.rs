@@ -2,7 +2,7 @@
 
 use hivemind_types::error::{SnapshotError, WireError};
 use hivemind_types::wire::access::MAX_TOKENS;
-use hivemind_types::wire::{codec, feature};
+use hivemind_types::wire::codec;
 
 use super::ReplicatedState;
 use super::voters::MAX_OVERRIDES;
@@ -20,18 +20,9 @@ pub(super) const MAX_BYTES: usize = 64 << 20;
 
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
-    if state.cluster_state.has_feature(feature::V0_1_3) {
-        return NEWEST_VERSION;
-    }
-    if [
-        feature::CREDENTIALS_2,
-        feature::TIMING,
-        feature::HOSTS_2,
-        feature::SITES,
-    ]
-    .iter()
-    .any(|name| state.cluster_state.has_feature(name))
-    {
+    let state = &state.cluster_state;
+if state.has_rules_of_0_1_3() { return NEWEST_VERSION; }
+if state.keeps_credential_terms() || state.keeps_ties() || state.keeps_absent_hosts() || state.keeps_sites() {
         EXTENDED_VERSION
     } else {
         VERSION
@@ -114,9 +105,9 @@ fn decode_body(body: &[u8]) -> Result<ReplicatedState, WireError> {
     }
     let (mut state, length) = codec::decode_prefix::<ReplicatedState, MAX_BYTES>(body)?;
     let mut rest = &body[length..];
-    let is_newest = state.cluster_state.has_feature(feature::V0_1_3);
-    let has_sites = is_newest || state.cluster_state.has_feature(feature::SITES);
-    if !rest.is_empty() && (has_sites || state.cluster_state.has_feature(feature::HOSTS_2)) {
+    let is_newest = state.cluster_state.has_rules_of_0_1_3();
+    let has_sites = is_newest || state.cluster_state.keeps_sites();
+    if !rest.is_empty() && (has_sites || state.cluster_state.keeps_absent_hosts()) {
         let (ephemeral, length) = codec::decode_prefix::<_, MAX_BYTES>(rest)?;
         state.admission.ephemeral = ephemeral;
         rest = &rest[length..];

@@ -3,22 +3,21 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::V0_1_3;
 use hivemind_types::wire::region::{MAX_STATE_MACHINES, RegionInfo, RegionName};
 
 use super::regions::{self, Content};
 use super::{DecidedEvent, DetailedDecision, ReplicatedState};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Checks the size of a declaration without regard to the state.
 pub(in crate::control) fn validate_declaration(
     names: &BTreeSet<RegionName>,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     if names.len() > MAX_STATE_MACHINES {
-        return Err(ControlRefusal::Invalid {
+        return Err(Refusal::Invalid {
             reason: format!("the node has more than {MAX_STATE_MACHINES} state machines"),
         });
     }
@@ -30,7 +29,6 @@ pub(super) fn declare(
     node: NodeId,
     names: &BTreeSet<RegionName>,
 ) -> DetailedDecision {
-    cluster_state.require_feature(Some(V0_1_3))?;
     validate_declaration(names)?;
     let member = cluster_state.require_member(node)?.clone();
     let Some(names) = cluster_state.new_declaration(node, names.clone()) else {
@@ -66,17 +64,16 @@ pub(super) fn adopt(
     name: &RegionName,
     reported: &BTreeSet<NodeId>,
 ) -> DetailedDecision {
-    cluster_state.require_feature(Some(V0_1_3))?;
     // Any other host would get a region by its own word.
     if !cluster_state.is_voter(node) {
-        return Err(ControlRefusal::NotAVoter);
+        return Err(Refusal::NotAVoter);
     }
     if cluster_state.region(name).is_some() || !reported.contains(&node) {
-        return Err(ControlRefusal::Outdated);
+        return Err(Refusal::Outdated);
     }
     let group = regions::new_group(cluster_state, Content::StateMachine)?;
     // The largest odd number that its voters fill.
-    let size = u8::try_from((reported.len() - 1) | 1).map_err(|_| ControlRefusal::RegionSize)?;
+    let size = u8::try_from((reported.len() - 1) | 1).map_err(|_| Refusal::RegionSize)?;
     let region = RegionInfo {
         voters: reported
             .iter()

@@ -3,27 +3,24 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NodeId};
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::{FeatureName, SITES, TIMING};
 use hivemind_types::wire::site::SiteName;
 use hivemind_types::wire::timing::{Reboot, Timing};
 
-use super::{DecidedEvent, DetailedDecision};
-use crate::protocol::control_outcome::ControlRefusal;
+use super::{DecidedEvent, DetailedDecision, replay};
 
 pub(super) fn set(cluster_state: &ClusterState, timing: Timing) -> DetailedDecision {
-    cluster_state.require_feature(Some(TIMING))?;
-    timing.check().map_err(|error| ControlRefusal::Invalid {
+    timing.check().map_err(|error| Refusal::Invalid {
         reason: error.to_string(),
     })?;
     if cluster_state.timing() == Some(timing) {
         return Ok(None);
     }
-    let feature = FeatureName::new(TIMING).expect("a known feature has a valid name");
     Ok(Some(DecidedEvent {
-        event: Event::FeatureEnabled { feature },
+        event: replay::event_of_timing(),
         detail: Some(EventDetail::TimingChanged(timing)),
     }))
 }
@@ -33,22 +30,18 @@ pub(super) fn set_time_away(
     site: &SiteName,
     time: Duration,
 ) -> DetailedDecision {
-    for feature in ClusterState::TIME_AWAY_FEATURES {
-        cluster_state.require_feature(Some(feature))?;
-    }
     cluster_state
         .check_time_away(site, time)
-        .map_err(|reason| ControlRefusal::Invalid { reason })?;
+        .map_err(|reason| Refusal::Invalid { reason })?;
     if cluster_state.time_away(site.as_str()).unwrap_or_default() == time {
         return Ok(None);
     }
-    let feature = FeatureName::new(SITES).expect("a known feature has a valid name");
     let detail = EventDetail::TimeAwayChanged {
         site: site.clone(),
         time,
     };
     Ok(Some(DecidedEvent {
-        event: Event::FeatureEnabled { feature },
+        event: replay::event_of_site(),
         detail: Some(detail),
     }))
 }
@@ -71,7 +64,6 @@ pub(super) fn report_reboot(
     node: NodeId,
     reboot: Reboot,
 ) -> DetailedDecision {
-    cluster_state.require_feature(Some(TIMING))?;
     let name = &cluster_state.require_member(node)?.name;
     // A retried report must not end the sessions of the new boot.
     if cluster_state

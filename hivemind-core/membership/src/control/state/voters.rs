@@ -14,9 +14,9 @@
 use std::collections::BTreeSet;
 
 use hivemind_raft::{Configuration, VotingChange};
+use hivemind_types::wire::command::{Refusal, VoterOverride};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
-use hivemind_types::wire::command::VoterOverride;
 use hivemind_types::wire::event::{Event, VotingStatus};
 use hivemind_types::wire::imbl_serde;
 use hivemind_types::wire::member_info::MemberInfo;
@@ -24,7 +24,6 @@ use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::Decision;
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The maximum number of stored decisions. Those about failed members are kept in case they return.
 pub(super) const MAX_OVERRIDES: usize = 1024;
@@ -53,7 +52,7 @@ pub(crate) struct JointChange {
 impl VoterState {
     pub(super) fn add(&mut self, node: NodeId, cluster_state: &ClusterState) -> Decision {
         if !cluster_state.require_member(node)?.voter_eligible {
-            return Err(ControlRefusal::NotEligible { node });
+            return Err(Refusal::NotEligible { node });
         }
         self.set_override(node, VoterOverride::Always, cluster_state)
     }
@@ -61,7 +60,7 @@ impl VoterState {
     pub(super) fn remove(&mut self, node: NodeId, cluster_state: &ClusterState) -> Decision {
         cluster_state.require_member(node)?;
         if !cluster_state.raft_members().contains_key(&node) {
-            return Err(ControlRefusal::NotVoting { node });
+            return Err(Refusal::NotVoting { node });
         }
         self.require_another(node, cluster_state)?;
         self.set_override(node, VoterOverride::Never, cluster_state)
@@ -72,7 +71,7 @@ impl VoterState {
         &self,
         node: NodeId,
         cluster_state: &ClusterState,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         let may_vote =
             |member: &MemberInfo| member.voter_eligible || cluster_state.is_voter(member.node);
         let mut others = cluster_state
@@ -83,7 +82,7 @@ impl VoterState {
             self.override_of(member.node, cluster_state) == Some(VoterOverride::Never)
         });
         if is_last {
-            Err(ControlRefusal::LastVoter { node })
+            Err(Refusal::LastVoter { node })
         } else {
             Ok(())
         }
@@ -100,7 +99,7 @@ impl VoterState {
             let reason = format!(
                 "there are already {MAX_OVERRIDES} decisions about voters; remove members that have one first"
             );
-            return Err(ControlRefusal::Invalid { reason });
+            return Err(Refusal::Invalid { reason });
         }
         self.overrides.insert(key, decision);
         Ok(None)

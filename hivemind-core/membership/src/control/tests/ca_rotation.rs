@@ -3,20 +3,19 @@
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
+use hivemind_types::wire::command::{CA_OVERLAP, Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::CA_OVERLAP;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::member_commands::StateHarness;
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::control::state::snapshot_format;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 fn certificate(text: &str) -> CertificateBytes {
     CertificateBytes::new(text.as_bytes()).unwrap()
@@ -72,7 +71,7 @@ fn current(state: &StateHarness) -> Option<&CertificateBytes> {
 #[test]
 fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
     let (mut state, v3) = three();
-    assert_eq!(state.refusal(retire(false)), ControlRefusal::NoFormerCa);
+    assert_eq!(state.refusal(retire(false)), Refusal::NoFormerCa);
     assert!(matches!(
         state.event(next("one", "two")),
         Some(Event::CaChanged(CaChange::Announced { .. }))
@@ -109,10 +108,10 @@ fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
 
     assert_eq!(
         state.refusal(next("two", "three")),
-        ControlRefusal::FormerCaTrusted
+        Refusal::FormerCaTrusted
     );
     assert!(
-        matches!(state.refusal(retire(false)), ControlRefusal::CaOverlap { left } if left <= CA_OVERLAP && !left.is_zero())
+        matches!(state.refusal(retire(false)), Refusal::CaOverlap { left } if left <= CA_OVERLAP && !left.is_zero())
     );
     state.time += u64::try_from(CA_OVERLAP.as_millis()).unwrap();
     assert_eq!(
@@ -129,7 +128,7 @@ fn the_next_ca_becomes_current_when_a_majority_holds_its_key() {
     );
     assert_eq!(
         state.refusal(next("one", "three")),
-        ControlRefusal::Outdated,
+        Refusal::Outdated,
         "another certificate authority is current"
     );
     state.event(next("two", "three"));
@@ -141,7 +140,7 @@ fn a_new_announcement_replaces_an_unfinished_one() {
     state.event(next("one", "lost"));
     state.event(held(V1, "lost"));
     state.event(next("one", "two"));
-    assert_eq!(state.refusal(held(v3, "lost")), ControlRefusal::Outdated);
+    assert_eq!(state.refusal(held(v3, "lost")), Refusal::Outdated);
     state.event(held(V2, "two"));
     assert_eq!(
         current(&state),
@@ -162,7 +161,7 @@ fn keys_of_former_voters_do_not_count() {
     let stranger = NodeId::new(9, 9);
     assert_eq!(
         state.refusal(held(stranger, "two")),
-        ControlRefusal::NotVoting { node: stranger }
+        Refusal::NotVoting { node: stranger }
     );
     for node in [V2, v3] {
         assert!(state.change(node, VotingStatus::None));
@@ -217,7 +216,7 @@ fn the_only_holder_of_the_ca_key_is_not_demoted() {
     net.propose_and_wait(V2, held(V2, "one"));
     assert_eq!(
         net.propose_and_wait(V1, leave.clone()),
-        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 })
+        Outcome::Refused(Refusal::StillVoter { node: V2 })
     );
     net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V2 });
     net.run(Duration::from_secs(20));
@@ -232,7 +231,7 @@ fn the_only_holder_of_the_ca_key_is_not_demoted() {
     );
     assert!(matches!(
         net.propose_and_wait(V1, leave),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
 }
 
@@ -274,7 +273,7 @@ fn a_lost_ca_key_does_not_prevent_a_demotion() {
     };
     assert_eq!(
         net.propose_and_wait(V1, evict.clone()),
-        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 }),
+        Outcome::Refused(Refusal::StillVoter { node: V2 }),
         "the voter may return"
     );
     for _ in 0..20 {
@@ -285,7 +284,7 @@ fn a_lost_ca_key_does_not_prevent_a_demotion() {
     }
     assert!(matches!(
         net.propose_and_wait(V1, evict),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     assert_eq!(net.voters(V1), [V1, V3]);
 }

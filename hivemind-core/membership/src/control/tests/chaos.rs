@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::keys::hash;
 use hivemind_types::rng::Rng;
@@ -9,7 +10,6 @@ use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::{seeds, share};
 
 use super::network::{Network, V1, key_of, request, signed};
-use crate::protocol::control_outcome::ControlOutcome;
 
 /// Counts the faults and outcomes of a run, so that a test can check that they occurred.
 #[derive(Default, Debug, PartialEq, Eq)]
@@ -117,16 +117,16 @@ fn collect(
 ) {
     proposed.retain(|(id, nonce)| match net.outcome(*id) {
         None => true,
-        Some(ControlOutcome::Committed { .. }) => {
+        Some(Outcome::Committed { .. }) => {
             acknowledged.push(*nonce);
             stats.committed += 1;
             false
         }
-        Some(ControlOutcome::OutcomeUnknown) => {
+        Some(Outcome::OutcomeUnknown) => {
             stats.unknown += 1;
             false
         }
-        Some(ControlOutcome::Refused(_)) => false,
+        Some(Outcome::Refused(_)) => false,
     });
 }
 

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hivemind_raft::VotingChange;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{GroupId, Index, NodeId};
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
@@ -10,7 +11,6 @@ use hivemind_types::wire::event::VotingStatus;
 
 use super::network::{Network, V1, V2, V3, request, signed};
 use crate::context::timers::Timer;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::node_message::ControlGroupMessage;
 use crate::test_network::Subsystem as _;
 
@@ -49,7 +49,7 @@ fn a_follower_forwards_a_proposal_and_returns_its_outcome() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V3, signed(request("a", 5)));
     assert!(
-        matches!(outcome, ControlOutcome::Committed { position } if position.index == net.cluster_state(V3).position().index)
+        matches!(outcome, Outcome::Committed { position } if position.index == net.cluster_state(V3).position().index)
     );
     assert!(
         net.control(V3)
@@ -74,7 +74,7 @@ fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
     net.run(Duration::from_millis(50));
     assert!(matches!(
         net.outcome(id),
-        Some(ControlOutcome::Committed { .. })
+        Some(Outcome::Committed { .. })
     ));
     let events = net.node(V1).events.len();
     net.deliver(V2, V1, ControlGroupMessage::Forward(proposal));
@@ -110,7 +110,7 @@ fn without_a_leader_a_proposal_is_refused() {
     net.run(Duration::from_secs(3));
     assert_eq!(
         net.propose_and_wait(V3, signed(request("a", 5))),
-        ControlOutcome::Refused(ControlRefusal::Degraded)
+        Outcome::Refused(Refusal::Degraded)
     );
 }
 
@@ -120,7 +120,7 @@ fn a_leader_that_loses_its_quorum_reports_an_unknown_outcome() {
     net.partition(&[V1], &[V2, V3]);
     let id = net.propose(V1, signed(request("a", 5)));
     net.until(LONG, "an outcome", |net| net.outcome(id).is_some());
-    assert_eq!(net.outcome(id), Some(&ControlOutcome::OutcomeUnknown));
+    assert_eq!(net.outcome(id), Some(&Outcome::OutcomeUnknown));
     net.until(LONG, "the others have a leader", |net| {
         net.leader().is_some()
     });
@@ -144,7 +144,7 @@ fn a_proposal_without_an_answer_times_out() {
     net.partition(&[V1], &[V2, V3]);
     let begin = net.now;
     let outcome = net.propose_and_wait(V3, signed(request("a", 5)));
-    assert_eq!(outcome, ControlOutcome::OutcomeUnknown);
+    assert_eq!(outcome, Outcome::OutcomeUnknown);
     let limit = net.settings.raft.proposal_timeout + net.settings.raft.tick * 4;
     assert!(net.now.since(begin) <= limit);
 }
@@ -160,7 +160,7 @@ fn more_proposals_than_the_limit_are_refused_as_busy() {
         .collect();
     net.run(Duration::from_millis(100));
     let busy = |id: &&hivemind_types::ids::ProposalId| {
-        net.outcome(**id) == Some(&ControlOutcome::Refused(ControlRefusal::Busy))
+        net.outcome(**id) == Some(&Outcome::Refused(Refusal::Busy))
     };
     assert_eq!(ids.iter().filter(busy).count(), 2);
     assert_eq!(net.cluster_state(V1).members().len(), 5);
@@ -183,7 +183,7 @@ fn a_repeated_proposal_is_applied_once() {
 fn a_read_sees_all_previously_acknowledged_commands() {
     let mut net = Network::of_voters(1, 3);
     for (voter, nonce) in [(V1, 1), (V2, 2), (V3, 3)] {
-        let ControlOutcome::Committed { position } =
+        let Outcome::Committed { position } =
             net.propose_and_wait(V2, signed(request(&format!("a{nonce}"), nonce)))
         else {
             panic!("not committed")

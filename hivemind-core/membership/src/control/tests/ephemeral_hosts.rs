@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys as _;
 use hivemind_types::wire::access::{AdmissionPolicy, Enrollment, Label, NodePermissions};
@@ -15,7 +16,6 @@ use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, signed};
 use super::tokens_and_credentials::{enrollment_for, host, permissions, proven, secret, uses};
 use crate::control::state::snapshot_format;
-use crate::protocol::control_outcome::ControlRefusal;
 
 const POLICIES: [AdmissionPolicy; 2] = [AdmissionPolicy::Enrolled, AdmissionPolicy::Open];
 const HOUR: Duration = Duration::from_hours(1);
@@ -69,7 +69,7 @@ fn cluster(policy: AdmissionPolicy) -> StateHarness {
     let create = |token| create(token, permissions(&["host"], false), HOUR);
     assert!(matches!(
         state.refusal(create("t")),
-        ControlRefusal::FeatureDisabled { .. }
+        Refusal::FeatureDisabled { .. }
     ));
     state.event(ControlOperation::UpdateMember {
         node: V1,
@@ -102,7 +102,7 @@ fn forget(state: &StateHarness, machine: &str) -> ControlOperation {
 #[test]
 fn only_the_same_token_takes_over_a_name_and_only_after_its_sessions() {
     for mut state in POLICIES.map(cluster) {
-        let in_use = ControlRefusal::NameInUse {
+        let in_use = Refusal::NameInUse {
             name: name(),
             owner: key_of("a"),
         };
@@ -130,7 +130,7 @@ fn only_the_same_token_takes_over_a_name_and_only_after_its_sessions() {
         );
         assert_eq!(
             state.refusal(join_request("a", 1)),
-            ControlRefusal::NotEnrolled
+            Refusal::NotEnrolled
         );
         assert!(state.replicated.admission.revoked_keys.is_empty());
         assert_eq!(
@@ -175,7 +175,7 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
     let node = join(&mut state, "a");
     assert_eq!(
         state.refusal(proven(enrollment_for("t", "b"))),
-        ControlRefusal::TokenUsedUp
+        Refusal::TokenUsedUp
     );
     state.event(leave(node, LeaveReason::Requested));
     assert!(
@@ -203,7 +203,7 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
     state.time += 3_600_000;
     assert_eq!(
         state.refusal(enroll("t", "a")),
-        ControlRefusal::TokenExpired
+        Refusal::TokenExpired
     );
 }
 
@@ -236,7 +236,7 @@ fn a_gone_host_can_be_evicted_while_its_token_exists() {
             })
         );
         assert_eq!(state.event(eviction), None);
-        assert_eq!(state.refusal(enroll("u", "a")), ControlRefusal::Revoked);
+        assert_eq!(state.refusal(enroll("u", "a")), Refusal::Revoked);
         state.event(ControlOperation::RevokeToken { id: token });
         assert!(
             state
@@ -275,7 +275,7 @@ fn no_command_gives_an_ephemeral_host_a_vote() {
             assert!(
                 matches!(
                     state.refusal(operation.clone()),
-                    ControlRefusal::Invalid { .. }
+                    Refusal::Invalid { .. }
                 ),
                 "{operation:?}"
             );
@@ -286,7 +286,7 @@ fn no_command_gives_an_ephemeral_host_a_vote() {
             voter_eligible: true,
             features: feature::known(),
         };
-        assert_eq!(state.refusal(update), ControlRefusal::VoterNotAdmitted);
+        assert_eq!(state.refusal(update), Refusal::VoterNotAdmitted);
     }
 }
 
@@ -296,7 +296,7 @@ fn the_time_until_a_host_is_forgotten_has_limits() {
     for time in [Duration::ZERO, Duration::MAX] {
         assert!(matches!(
             state.refusal(create("v", NodePermissions::default(), time)),
-            ControlRefusal::Invalid { .. }
+            Refusal::Invalid { .. }
         ));
     }
 }

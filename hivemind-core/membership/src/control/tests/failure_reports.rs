@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{BootNonce, NodeId, ProposalId};
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
@@ -11,7 +12,6 @@ use hivemind_types::wire::event::{Event, LeaveReason};
 use super::network::{Network, V1, V2, V3, V4};
 use super::with_voters as settings;
 use crate::control::health::failure_reports::FailureReports;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::message::{FailureReport, MAX_REPORTED_MEMBERS, MembershipMessage};
 
 const LONG: Duration = Duration::from_secs(10);
@@ -568,7 +568,7 @@ fn refused_removals_do_not_count_toward_the_limit() {
             counter,
         };
         reports.propose(V4, id, Time::ZERO);
-        reports.proposal_decided(id, &ControlOutcome::Refused(ControlRefusal::Busy));
+        reports.proposal_decided(id, &Outcome::Refused(Refusal::Busy));
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_raft::encode_snapshot;
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, NodeName};
 use hivemind_types::wire::access::AdmissionPolicy;
@@ -15,7 +16,6 @@ use hivemind_types::wire::member_info::MemberInfo;
 use super::member_commands::StateHarness;
 use super::network::{V1, first_member, request, signed};
 use crate::control::state::snapshot_format;
-use crate::protocol::control_outcome::ControlRefusal;
 
 fn names(names: &[&str]) -> BTreeSet<FeatureName> {
     names
@@ -61,7 +61,7 @@ fn a_feature_is_refused_while_a_member_does_not_support_it() {
     let mut state = open();
     let a = joined(&mut state, join("a", 1, &["slow-start"]));
     let b = joined(&mut state, join("b", 2, &[]));
-    let lacking = |names: &[&str]| ControlRefusal::FeatureUnsupported {
+    let lacking = |names: &[&str]| Refusal::FeatureUnsupported {
         feature: FeatureName::new("slow-start").unwrap(),
         members: names
             .iter()
@@ -89,7 +89,7 @@ fn a_feature_is_refused_while_a_member_does_not_support_it() {
     );
     assert!(matches!(
         state.refusal(on("other")),
-        ControlRefusal::FeatureUnsupported { .. }
+        Refusal::FeatureUnsupported { .. }
     ));
 }
 
@@ -98,7 +98,7 @@ fn a_node_without_an_enabled_feature_is_refused() {
     let mut state = open();
     state.event(supports(V1, &["x", "y"]));
     state.event(on("x"));
-    let lacks = ControlRefusal::MissingFeatures {
+    let lacks = Refusal::MissingFeatures {
         features: names(&["x"]).into_iter().collect(),
     };
     assert_eq!(state.refusal(join("old", 1, &["y"])), lacks);
@@ -107,7 +107,7 @@ fn a_node_without_an_enabled_feature_is_refused() {
     joined(&mut state, join("new", 2, &["x", "z"]));
     assert!(matches!(
         state.refusal(supports(NodeId::new(1, 99), &["x"])),
-        ControlRefusal::NotAMember { .. }
+        Refusal::NotAMember { .. }
     ));
 }
 
@@ -122,11 +122,11 @@ fn unchanged_features_produce_no_event_and_too_many_are_refused() {
     let many: Vec<&str> = many.iter().map(String::as_str).collect();
     assert!(matches!(
         state.refusal(supports(V1, &many)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     assert!(matches!(
         state.refusal(join("a", 1, &many)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     state.event(supports(V1, &many[..MAX_FEATURES]));
     for name in &many[..MAX_FEATURES] {
@@ -134,7 +134,7 @@ fn unchanged_features_produce_no_event_and_too_many_are_refused() {
     }
     assert!(matches!(
         state.refusal(on("one-more")),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -172,11 +172,11 @@ fn a_command_is_refused_until_its_feature_is_enabled() {
             .replicated
             .cluster_state
             .require_feature(feature)
-            .map_err(ControlRefusal::from)
+            .map_err(Refusal::from)
     };
     assert_eq!(
         require(&state, Some("x")),
-        Err(ControlRefusal::FeatureDisabled {
+        Err(Refusal::FeatureDisabled {
             feature: FeatureName::new("x").unwrap()
         })
     );

@@ -7,6 +7,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::control_operation::ControlOperation;
@@ -15,7 +16,6 @@ use hivemind_types::wire::event::{Event, LeaveReason};
 use super::joint_changes::until_joint;
 use super::network::{Network, V1, raft, request, signed};
 use crate::control::Output;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::message;
 use crate::protocol::node_message::ControlGroupMessage;
 use crate::storage::{RaftWrite, Write};
@@ -98,11 +98,11 @@ pub(super) fn describe_membership_message(message: &message::MembershipMessage) 
     }
 }
 
-fn describe_outcome(outcome: &ControlOutcome) -> String {
+fn describe_outcome(outcome: &Outcome) -> String {
     match outcome {
-        ControlOutcome::Committed { position } => format!("committed at {position}"),
-        ControlOutcome::Refused(refusal) => format!("refused: {refusal:?}"),
-        ControlOutcome::OutcomeUnknown => "unknown".into(),
+        Outcome::Committed { position } => format!("committed at {position}"),
+        Outcome::Refused(refusal) => format!("refused: {refusal:?}"),
+        Outcome::OutcomeUnknown => "unknown".into(),
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_raft::StateMachine;
 use hivemind_raft::message_validation::{self, Receiver};
+use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::ids::{BootNonce, ClusterId, Digest256, NodeId, NodeName, ProposalId};
 use hivemind_types::keys::Keys as _;
 use hivemind_types::rng::Rng;
@@ -12,14 +13,12 @@ use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Enrollment, SignedEnrollment};
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use protobuf::Message as _;
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
 
 use super::network::{self, Network, V1, V2, V3, key_of, request, signed};
 use crate::fixture::FakeKeys;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::frame::STREAM_LIMIT;
 use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 
@@ -248,7 +247,7 @@ fn answers_from_a_node_that_is_not_a_voter_are_dropped() {
         V3,
         ControlGroupMessage::Outcome {
             id,
-            outcome: ControlOutcome::OutcomeUnknown,
+            outcome: Outcome::OutcomeUnknown,
         },
     );
     assert_eq!(net.dropped_frames(V3), 2);
@@ -326,7 +325,7 @@ fn an_enrollment_with_an_unknown_token_never_enters_the_log() {
     assert!(
         matches!(
             outcome,
-            ControlOutcome::Refused(ControlRefusal::NoSuchToken)
+            Outcome::Refused(Refusal::NoSuchToken)
         ),
         "{outcome:?}"
     );

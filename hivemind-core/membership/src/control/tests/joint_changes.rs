@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4};
 use super::read_rounds::is_confirmed_at_once;
-use crate::protocol::control_outcome::ControlOutcome;
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -139,7 +139,7 @@ fn a_leaving_voter_is_replaced_first() {
     }
     assert!(matches!(
         net.outcome(proposed),
-        Some(ControlOutcome::Committed { .. })
+        Some(Outcome::Committed { .. })
     ));
     assert_eq!(net.voters(V1), [V1, V2, V4]);
     assert!(
@@ -159,7 +159,7 @@ fn a_leaving_leader_is_replaced_by_the_new_leader() {
         },
     );
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     let leader = net.leader().unwrap();
@@ -183,7 +183,7 @@ fn a_leave_waits_for_a_replacement_for_a_limited_time() {
         },
     );
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     assert_eq!(net.voters(V1), [V1, V2], "there was no replacement");
@@ -247,7 +247,7 @@ fn a_joint_configuration_needs_a_majority_of_both_sets() {
     net.run(Duration::from_secs(8));
     assert!(!matches!(
         net.outcome(proposed),
-        Some(ControlOutcome::Committed { .. })
+        Some(Outcome::Committed { .. })
     ));
     net.restart(V2);
     net.until(

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::network::{Network, V1, V2, V3, V4};
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 fn lead(target: NodeId) -> ControlOperation {
     ControlOperation::TransferLeadership {
@@ -24,7 +24,7 @@ fn any_voter_accepts_a_transfer_request() {
     for (asked, target) in [(V1, V3), (V1, V2), (V3, V1), (V1, V2)] {
         let outcome = net.propose_and_wait(asked, lead(target));
         assert!(
-            matches!(outcome, ControlOutcome::Committed { .. }),
+            matches!(outcome, Outcome::Committed { .. }),
             "{outcome:?}"
         );
         assert_eq!(net.leader(), Some(target));
@@ -39,7 +39,7 @@ fn a_newly_elected_leader_can_transfer_leadership() {
     for target in [V2, V3, V1, V3] {
         let outcome = net.propose_and_wait(V1, lead(target));
         assert!(
-            matches!(outcome, ControlOutcome::Committed { .. }),
+            matches!(outcome, Outcome::Committed { .. }),
             "{outcome:?}"
         );
         assert_eq!(net.leader(), Some(target));
@@ -53,7 +53,7 @@ fn without_a_target_a_reachable_voter_becomes_the_leader() {
     net.run(Duration::from_secs(5));
     let outcome = net.propose_and_wait(V1, ControlOperation::TransferLeadership { target: None });
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     assert_eq!(net.leader(), Some(V3));
@@ -65,15 +65,15 @@ fn an_unsuitable_target_is_refused() {
     let unknown = NodeId::new(1, 99);
     assert_eq!(
         net.propose_and_wait(V2, lead(V1)),
-        ControlOutcome::Refused(ControlRefusal::AlreadyLeader { node: V1 })
+        Outcome::Refused(Refusal::AlreadyLeader { node: V1 })
     );
     assert_eq!(
         net.propose_and_wait(V2, lead(V4)),
-        ControlOutcome::Refused(ControlRefusal::NotVoting { node: V4 })
+        Outcome::Refused(Refusal::NotVoting { node: V4 })
     );
     assert_eq!(
         net.propose_and_wait(V2, lead(unknown)),
-        ControlOutcome::Refused(ControlRefusal::NotAMember { node: unknown })
+        Outcome::Refused(Refusal::NotAMember { node: unknown })
     );
     net.propose_and_wait(
         V1,
@@ -84,17 +84,17 @@ fn an_unsuitable_target_is_refused() {
     );
     assert_eq!(
         net.propose_and_wait(V1, lead(V2)),
-        ControlOutcome::Refused(ControlRefusal::Restarting { node: V2 })
+        Outcome::Refused(Refusal::Restarting { node: V2 })
     );
     net.crash(V3);
     net.run(Duration::from_secs(5));
     assert_eq!(
         net.propose_and_wait(V1, lead(V3)),
-        ControlOutcome::Refused(ControlRefusal::NotCaughtUp { node: V3 })
+        Outcome::Refused(Refusal::NotCaughtUp { node: V3 })
     );
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::TransferLeadership { target: None }),
-        ControlOutcome::Refused(ControlRefusal::NoTransferTarget)
+        Outcome::Refused(Refusal::NoTransferTarget)
     );
     assert_eq!(net.leader(), Some(V1));
 }
@@ -105,7 +105,7 @@ fn a_transfer_to_a_crashed_voter_fails() {
     net.crash(V3);
     assert_eq!(
         net.propose_and_wait(V2, lead(V3)),
-        ControlOutcome::Refused(ControlRefusal::TransferFailed { node: V3 })
+        Outcome::Refused(Refusal::TransferFailed { node: V3 })
     );
     assert_eq!(net.leader(), Some(V1));
     let outcome = net.propose_and_wait(
@@ -116,7 +116,7 @@ fn a_transfer_to_a_crashed_voter_fails() {
         },
     );
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
 }
@@ -127,7 +127,7 @@ fn the_only_voter_has_no_transfer_target() {
     net.run(Duration::from_secs(1));
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::TransferLeadership { target: None }),
-        ControlOutcome::Refused(ControlRefusal::NoTransferTarget)
+        Outcome::Refused(Refusal::NoTransferTarget)
     );
 }
 
@@ -141,6 +141,6 @@ fn without_a_leader_a_transfer_is_refused() {
     net.run(Duration::from_secs(8));
     assert_eq!(
         net.outcome(id),
-        Some(&ControlOutcome::Refused(ControlRefusal::Degraded))
+        Some(&Outcome::Refused(Refusal::Degraded))
     );
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
@@ -12,7 +13,6 @@ use raft::eraftpb::{Entry, HardState};
 use super::network::{Network, V1, V2, V3, key_of, request, signed};
 use crate::control::{ControlPlane, RecoverError};
 use crate::fixture::TestContext;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::storage::{RaftEntry, RecoveredRaftLog};
 
 const LONG: Duration = Duration::from_secs(10);
@@ -22,7 +22,7 @@ fn recover(node: NodeId, log: &RecoveredRaftLog) -> Result<ControlPlane, Recover
         node,
         log,
         1,
-        &mut TestContext::with_transmit_queue(node.counter()).ctx(),
+        &mut TestContext::new(node.counter()).ctx(),
     )
 }
 
@@ -74,7 +74,7 @@ fn acknowledged_commands_survive_a_restart_of_all_voters() {
         for nonce in 1..=5 {
             assert!(matches!(
                 net.propose_and_wait(V1, signed(request(&format!("a{nonce}"), nonce))),
-                ControlOutcome::Committed { .. }
+                Outcome::Committed { .. }
             ));
         }
         for voter in [V1, V2, V3] {
@@ -218,7 +218,7 @@ fn a_voter_without_its_log_does_not_vote() {
     net.partition(&[V2], &[V1, V3]);
     assert!(matches!(
         net.propose_and_wait(V1, signed(request("a", 5))),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     net.crash(V3);
     net.crash(V1);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hivemind_raft::{StateMachine, VotingChange, encode_snapshot};
+use hivemind_types::wire::command::{MAX_RESTART_GRACE, Outcome, Proposal, Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{
@@ -10,7 +11,6 @@ use hivemind_types::ids::{
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::AdmissionPolicy;
-use hivemind_types::wire::command::{MAX_RESTART_GRACE, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_types::wire::member_info::{JoinRequest, MAX_ADDRESSES};
@@ -21,7 +21,6 @@ use crate::control::state::stored_events::MAX_TAIL_BYTES;
 use crate::control::state::voters::JointChange;
 use crate::control::state::{ReplicatedState, snapshot_format};
 use crate::fixture::FakeKeys;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 pub(super) struct StateHarness {
     pub(super) replicated: ReplicatedState,
@@ -68,7 +67,7 @@ impl StateHarness {
         }
     }
 
-    fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, ControlOutcome) {
+    fn take(&mut self, proposal: &Proposal<ControlOperation>) -> (Option<Event>, Outcome) {
         let (events, outcome) = self
             .replicated
             .apply(proposal, &FakeKeys(PublicKey([1; 32])));
@@ -78,7 +77,7 @@ impl StateHarness {
         )
     }
 
-    fn apply(&mut self, operation: ControlOperation) -> (Option<Event>, ControlOutcome) {
+    fn apply(&mut self, operation: ControlOperation) -> (Option<Event>, Outcome) {
         let proposal = self.proposal(operation);
         self.take(&proposal)
     }
@@ -87,13 +86,13 @@ impl StateHarness {
     pub(super) fn event(&mut self, operation: ControlOperation) -> Option<Event> {
         let (event, outcome) = self.apply(operation);
         assert!(
-            matches!(outcome, ControlOutcome::Committed { .. }),
+            matches!(outcome, Outcome::Committed { .. }),
             "{outcome:?}"
         );
         event
     }
 
-    pub(super) fn refusal(&mut self, operation: ControlOperation) -> ControlRefusal {
+    pub(super) fn refusal(&mut self, operation: ControlOperation) -> Refusal {
         let before = self.replicated.cluster_state.clone();
         let (event, outcome) = self.apply(operation);
         assert_eq!(
@@ -102,7 +101,7 @@ impl StateHarness {
             "a refused command changes nothing"
         );
         match outcome {
-            ControlOutcome::Refused(refusal) => refusal,
+            Outcome::Refused(refusal) => refusal,
             other => panic!("not refused: {other:?}"),
         }
     }
@@ -205,7 +204,7 @@ fn a_name_belongs_to_its_key() {
     let name = NodeName::new("a").unwrap();
     assert_eq!(
         state.refusal(signed(thief)),
-        ControlRefusal::NameInUse {
+        Refusal::NameInUse {
             name,
             owner: key_of("a")
         }
@@ -237,7 +236,7 @@ fn a_replayed_join_request_does_not_end_a_later_membership() {
     for join in recorded {
         assert_eq!(
             state.refusal(join),
-            ControlRefusal::StillMember { node: present }
+            Refusal::StillMember { node: present }
         );
     }
 }
@@ -287,7 +286,7 @@ fn the_membership_of_a_learner_is_not_replaced() {
     assert!(state.change(V2, VotingStatus::Learner));
     assert_eq!(
         state.refusal(signed(replacing(V2, request("a", 6)))),
-        ControlRefusal::StillVoter { node: V2 }
+        Refusal::StillVoter { node: V2 }
     );
     assert!(state.change(V2, VotingStatus::None));
     assert!(
@@ -317,7 +316,7 @@ fn an_altered_join_request_is_refused() {
     join.request.voter_eligible = false;
     assert!(matches!(
         state.refusal(ControlOperation::Join(join)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -328,7 +327,7 @@ fn a_join_request_with_too_many_addresses_is_refused() {
     join_request.addresses = vec!["127.0.0.1:1".parse().unwrap(); MAX_ADDRESSES + 1];
     assert!(matches!(
         state.refusal(signed(join_request)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -341,12 +340,12 @@ fn an_evicted_key_can_never_join_again() {
     state.event(leave(NodeId::new(1, 3), LeaveReason::Requested));
     assert_eq!(
         state.refusal(signed(request("a", 5))),
-        ControlRefusal::Revoked,
+        Refusal::Revoked,
         "an old grant does not help"
     );
     assert_eq!(
         state.refusal(signed(request("a", 7))),
-        ControlRefusal::Revoked
+        Refusal::Revoked
     );
     assert!(state.event(signed(request("b", 8))).is_some());
 }
@@ -355,7 +354,7 @@ fn an_evicted_key_can_never_join_again() {
 fn commands_about_unknown_members_are_refused() {
     let mut state = StateHarness::new();
     let nobody = NodeId::new(1, 99);
-    let refusal = ControlRefusal::NotAMember { node: nobody };
+    let refusal = Refusal::NotAMember { node: nobody };
     assert_eq!(
         state.refusal(leave(nobody, LeaveReason::Requested)),
         refusal
@@ -391,7 +390,7 @@ fn a_restarting_member_does_not_count_as_failed() {
     });
     assert_eq!(
         state.refusal(failed(V2)),
-        ControlRefusal::Restarting { node: V2 }
+        Refusal::Restarting { node: V2 }
     );
     state.time += 10_000;
     assert!(state.event(failed(V2)).is_some());
@@ -422,7 +421,7 @@ fn the_grace_period_of_a_restart_has_a_limit() {
     let grace = MAX_RESTART_GRACE + Duration::from_millis(1);
     assert!(matches!(
         state.refusal(ControlOperation::AnnounceRestart { node: V1, grace }),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -437,7 +436,7 @@ fn the_log_clock_never_goes_back() {
     state.time = 1;
     assert_eq!(
         state.refusal(failed(V2)),
-        ControlRefusal::Restarting { node: V2 }
+        Refusal::Restarting { node: V2 }
     );
     assert!(state.replicated.log_time > Timestamp(1000));
 }
@@ -451,8 +450,8 @@ fn older_addresses_never_replace_newer_ones() {
         addresses: vec![([127, 0, 0, 1], port).into()],
     };
     assert!(state.event(to(2, 2)).is_some());
-    assert_eq!(state.refusal(to(2, 3)), ControlRefusal::Outdated);
-    assert_eq!(state.refusal(to(1, 1)), ControlRefusal::Outdated);
+    assert_eq!(state.refusal(to(2, 3)), Refusal::Outdated);
+    assert_eq!(state.refusal(to(1, 1)), Refusal::Outdated);
     assert_eq!(
         state.replicated.cluster_state.member(V1).unwrap().addresses,
         vec![([127, 0, 0, 1], 2).into()]
@@ -464,7 +463,7 @@ fn older_addresses_never_replace_newer_ones() {
     };
     assert!(matches!(
         state.refusal(many),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -476,11 +475,11 @@ fn events_are_only_compacted_below_a_higher_floor() {
     }
     assert_eq!(
         state.refusal(ControlOperation::AdvanceEpoch { floor: Index(1) }),
-        ControlRefusal::Outdated
+        Refusal::Outdated
     );
     assert!(matches!(
         state.refusal(ControlOperation::AdvanceEpoch { floor: Index(6) }),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     let event = state.event(ControlOperation::AdvanceEpoch { floor: Index(4) });
     assert_eq!(
@@ -543,7 +542,7 @@ fn an_invalid_configuration_change_is_ignored() {
     assert!(state.change(V2, VotingStatus::Learner) && state.change(V2, VotingStatus::Voter));
     assert_eq!(
         state.refusal(failed(V2)),
-        ControlRefusal::StillVoter { node: V2 }
+        Refusal::StillVoter { node: V2 }
     );
     assert!(state.change(V1, VotingStatus::None));
     assert!(
@@ -646,7 +645,7 @@ fn a_removed_voter_stays_until_the_joint_configuration_ends() {
     );
     assert_eq!(
         state.refusal(leave(V1, LeaveReason::Requested)),
-        ControlRefusal::StillVoter { node: V1 }
+        Refusal::StillVoter { node: V1 }
     );
     assert!(
         !state.change(V1, VotingStatus::None),

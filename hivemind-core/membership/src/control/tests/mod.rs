@@ -17,7 +17,7 @@ mod leader_transfer;
 mod log_recovery;
 mod member_commands;
 mod read_rounds;
-mod released_methods;
+
 mod slow_voters;
 mod snapshots;
 mod tokens_and_credentials;

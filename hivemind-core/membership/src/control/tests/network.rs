@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use hivemind_raft::StateMachine;
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{ClusterId, Index, NodeId, ProposalId};
@@ -22,7 +23,6 @@ use crate::context::Context;
 use crate::context::timers::Timer;
 use crate::control::{ControlPlane, Output};
 use crate::fixture::bootstrap;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::frame::Header;
 use crate::protocol::message::MembershipMessage;
 use crate::protocol::node_message::{ControlGroupMessage, NodeFrame, NodeMessage};
@@ -55,7 +55,7 @@ pub(super) struct Node {
     /// Other nodes may break the invariants because of this one.
     pub(super) is_malicious: bool,
     pub(super) events: Vec<LogEvent>,
-    pub(super) outcomes: BTreeMap<ProposalId, ControlOutcome>,
+    pub(super) outcomes: BTreeMap<ProposalId, Outcome>,
     pub(super) reads: BTreeMap<ProposalId, Option<Index>>,
     pub(super) heartbeats: u64,
     /// The node's view of the cluster when it became a learner.

@@ -16,13 +16,6 @@ const SOON: Duration = Duration::from_millis(20);
 /// The voters have the feature `v0-1-3`, and the leader has timed its followers.
 fn upgraded(voters: u64) -> Network {
     let mut net = Network::of_voters(1, voters);
-    for voter in net.ids() {
-        net.node_mut(voter)
-            .control
-            .as_mut()
-            .unwrap()
-            .enable_comparison();
-    }
     // A first comparison of the replicas would add its own messages.
     net.run(Duration::from_secs(3));
     recipients_of_read(&mut net, V1);

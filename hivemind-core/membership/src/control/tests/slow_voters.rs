@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
@@ -10,7 +11,6 @@ use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4, request, signed};
 use crate::control::VoterProblem;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 use crate::protocol::node_message::ControlGroupMessage;
 
 const LONG: Duration = Duration::from_secs(20);
@@ -44,7 +44,7 @@ fn a_leader_with_a_hanging_disk_steps_down() {
     );
     assert!(matches!(
         net.propose_and_wait(V3, signed(request("b", 6))),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
 }
 
@@ -64,7 +64,7 @@ fn a_voter_with_a_hanging_disk_is_reported_and_replaced() {
     net.node_mut(V3).disk_hangs = true;
     assert!(matches!(
         net.propose_and_wait(V1, signed(request("a", 5))),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     net.run(Duration::from_secs(5));
     for node in [V1, V2] {
@@ -129,7 +129,7 @@ fn a_lagging_learner_is_replaced() {
                 reason: LeaveReason::Requested
             }
         ),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     net.until(LONG, "v4 is a learner", |net| {
         net.cluster_state(V1).raft_members().get(&V4) == Some(&VotingStatus::Learner)
@@ -228,7 +228,7 @@ fn a_repeated_proposal_reaches_the_new_leader() {
     });
     assert!(matches!(
         net.outcome(id),
-        Some(ControlOutcome::Committed { .. })
+        Some(Outcome::Committed { .. })
     ));
 }
 
@@ -241,7 +241,7 @@ fn the_replicated_state_has_a_maximum_size() {
     let refused = loop {
         let name = format!("h{}", joined.len());
         match net.propose_and_wait(V1, signed(request(&name, 7))) {
-            ControlOutcome::Committed { .. } => joined.push(
+            Outcome::Committed { .. } => joined.push(
                 net.control(V1)
                     .granted_node(super::network::key_of(&name), 7)
                     .unwrap(),
@@ -253,7 +253,7 @@ fn the_replicated_state_has_a_maximum_size() {
     assert!(
         matches!(
             refused,
-            ControlOutcome::Refused(ControlRefusal::Full { limit: 16_384, .. })
+            Outcome::Refused(Refusal::Full { limit: 16_384, .. })
         ),
         "{refused:?}"
     );
@@ -264,7 +264,7 @@ fn the_replicated_state_has_a_maximum_size() {
     assert!(
         matches!(
             net.propose_and_wait(V1, leave),
-            ControlOutcome::Committed { .. }
+            Outcome::Committed { .. }
         ),
         "a full state can still shrink"
     );

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
+use hivemind_types::wire::command::{AllowedProposers, MAX_TOKEN_TTL, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{ClusterId, Digest256, Epoch, NodeId, NodeName, PublicKey};
 use hivemind_types::keys::{Keys, hash};
@@ -14,7 +15,6 @@ use hivemind_types::wire::access::{
     RolePermissions, SignedEnrollment, Token,
 };
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::{AllowedProposers, MAX_TOKEN_TTL};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 use hivemind_types::wire::feature::{FeatureName, MANY_HOSTS, V0_1_3};
@@ -26,7 +26,6 @@ use super::member_commands::{StateHarness, failed, leave};
 use super::network::{V1, key_of, request, signed};
 use crate::control::state::snapshot_format;
 use crate::fixture::{FakeKeys, kind};
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The TTL of tokens in these tests. They are created soon after timestamp 1,000 and have
 /// expired at [`LATER`].
@@ -169,7 +168,7 @@ fn enrollment_required() -> StateHarness {
 #[test]
 fn only_enrolled_keys_can_join() {
     let mut state = enrollment_required();
-    assert_eq!(state.refusal(join("a", 1)), ControlRefusal::NotEnrolled);
+    assert_eq!(state.refusal(join("a", 1)), Refusal::NotEnrolled);
     state.event(create("t", token(1)));
     state.event(enroll("t", "a"));
     assert!(matches!(
@@ -178,7 +177,7 @@ fn only_enrolled_keys_can_join() {
     ));
     assert_eq!(
         state.refusal(join("b", 3)),
-        ControlRefusal::NotEnrolled,
+        Refusal::NotEnrolled,
         "each key must be enrolled itself"
     );
 }
@@ -201,7 +200,7 @@ fn a_join_must_match_its_enrollment() {
     other.key = key_of("a");
     assert_eq!(
         state.refusal(signed(other)),
-        ControlRefusal::EnrolledAs {
+        Refusal::EnrolledAs {
             name: NodeName::new("a").unwrap()
         }
     );
@@ -230,7 +229,7 @@ fn a_token_restricts_section_kinds() {
     greedy.roles = vec![role("host", &["host"], &["dns", "host", "service"])];
     assert_eq!(
         state.refusal(proven(greedy)),
-        ControlRefusal::KindNotAdmitted {
+        Refusal::KindNotAdmitted {
             role: kind("host"),
             kind: kind("dns")
         }
@@ -270,7 +269,7 @@ fn a_token_can_permit_custom_roles() {
     let beyond = wants(vec![role("upstreams", &["service"], &["service"])]);
     assert_eq!(
         state.refusal(proven(beyond)),
-        ControlRefusal::KindNotAdmitted {
+        Refusal::KindNotAdmitted {
             role: kind("upstreams"),
             kind: kind("service")
         }
@@ -293,13 +292,13 @@ fn an_enrollment_needs_the_signature_of_its_key() {
     renamed.name = NodeName::new("nobody").unwrap();
     assert_eq!(
         state.refusal(signed_by(key_of("thief"), renamed.clone())),
-        ControlRefusal::BadProof
+        Refusal::BadProof
     );
     let mut taken = enrollment_for("t", "thief");
     taken.name = NodeName::new("web1").unwrap();
     assert!(matches!(
         state.refusal(proven(taken)),
-        ControlRefusal::NameInUse { .. }
+        Refusal::NameInUse { .. }
     ));
     state.event(proven(renamed));
 }
@@ -345,7 +344,7 @@ fn a_token_enrolls_a_limited_number_of_keys() {
         "the same key and token twice cost one use"
     );
     state.event(enroll("t", "b"));
-    assert_eq!(state.refusal(enroll("t", "c")), ControlRefusal::TokenUsedUp);
+    assert_eq!(state.refusal(enroll("t", "c")), Refusal::TokenUsedUp);
     state.event(enroll("t", "a"));
     let mut renamed = enrollment_for("t", "a");
     renamed.name = NodeName::new("a2").unwrap();
@@ -367,12 +366,12 @@ fn an_expired_token_is_refused_and_deleted() {
     state.time = LATER.0;
     assert_eq!(
         state.refusal(enroll("t", "b")),
-        ControlRefusal::TokenExpired
+        Refusal::TokenExpired
     );
     state.event(enroll("t", "a"));
     state.event(create("u", token(5)));
     assert_eq!(uses(&state, "t"), None);
-    assert_eq!(state.refusal(enroll("t", "b")), ControlRefusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "b")), Refusal::NoSuchToken);
     assert!(
         state
             .replicated
@@ -427,25 +426,25 @@ fn an_expired_token_stays_expired_if_the_clock_goes_back() {
     state.time = LATER.0;
     assert_eq!(
         state.refusal(enroll("t", "a")),
-        ControlRefusal::TokenExpired
+        Refusal::TokenExpired
     );
     state.time = 2_000;
     assert_eq!(
         state.refusal(enroll("t", "a")),
-        ControlRefusal::TokenExpired
+        Refusal::TokenExpired
     );
 }
 
 #[test]
 fn a_refusal_names_the_missing_permission() {
     let mut state = enrollment_required();
-    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::NoSuchToken);
     state.event(create("t", token(5)));
     let mut greedy = enrollment_for("t", "a");
     greedy.roles.push(role("dns_processor", &[], &[]));
     assert_eq!(
         state.refusal(proven(greedy)),
-        ControlRefusal::RoleNotAdmitted {
+        Refusal::RoleNotAdmitted {
             role: kind("dns_processor")
         }
     );
@@ -453,13 +452,13 @@ fn a_refusal_names_the_missing_permission() {
     voter.voter = true;
     assert_eq!(
         state.refusal(proven(voter)),
-        ControlRefusal::VoterNotAdmitted
+        Refusal::VoterNotAdmitted
     );
     let mut many = enrollment_for("t", "a");
     many.roles = vec![role("host", &[], &[]); 17];
     assert!(matches!(
         state.refusal(proven(many)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     assert_eq!(
         uses(&state, "t"),
@@ -478,11 +477,11 @@ fn an_intercepted_enrollment_is_useless() {
     stolen.enrollment.key = key_of("thief");
     assert_eq!(
         state.refusal(ControlOperation::Enroll(stolen)),
-        ControlRefusal::BadProof
+        Refusal::BadProof
     );
     let mut elsewhere = enrollment_for("t", "a");
     elsewhere.cluster = ClusterId(8);
-    assert_eq!(state.refusal(proven(elsewhere)), ControlRefusal::BadProof);
+    assert_eq!(state.refusal(proven(elsewhere)), Refusal::BadProof);
 }
 
 #[test]
@@ -494,7 +493,7 @@ fn an_enrolled_name_belongs_to_its_key() {
     other.name = NodeName::new("a").unwrap();
     assert_eq!(
         state.refusal(proven(other.clone())),
-        ControlRefusal::NameInUse {
+        Refusal::NameInUse {
             name: other.name.clone(),
             owner: key_of("a")
         }
@@ -503,7 +502,7 @@ fn an_enrolled_name_belongs_to_its_key() {
     founder.name = NodeName::new("v1").unwrap();
     assert_eq!(
         state.refusal(proven(founder.clone())),
-        ControlRefusal::NameInUse {
+        Refusal::NameInUse {
             name: founder.name,
             owner: key_of("v1")
         }
@@ -519,7 +518,7 @@ fn an_enrolled_name_belongs_to_its_key() {
         })
     );
     state.event(proven(other));
-    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::Revoked);
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::Revoked);
 }
 
 #[test]
@@ -527,7 +526,7 @@ fn the_key_of_a_member_is_only_revoked_by_an_eviction() {
     let mut state = enrollment_required();
     assert_eq!(
         state.refusal(ControlOperation::RevokeEnrollment { key: key_of("v1") }),
-        ControlRefusal::StillMember { node: V1 }
+        Refusal::StillMember { node: V1 }
     );
     assert_eq!(
         state.event(ControlOperation::RevokeEnrollment {
@@ -554,18 +553,18 @@ fn a_failed_member_stays_enrolled_and_a_leaving_one_does_not() {
     state.event(failed(node));
     let node = member(&mut state, "a", 2);
     state.event(leave(node, LeaveReason::Requested));
-    assert_eq!(state.refusal(join("a", 3)), ControlRefusal::NotEnrolled);
+    assert_eq!(state.refusal(join("a", 3)), Refusal::NotEnrolled);
     assert_eq!(
         state.refusal(enroll("t", "a")),
-        ControlRefusal::TokenUsedUp,
+        Refusal::TokenUsedUp,
         "enrolling again needs another use"
     );
     state.event(create("u", token(2)));
     state.event(enroll("u", "a"));
     let node = member(&mut state, "a", 4);
     state.event(leave(node, LeaveReason::Evicted));
-    assert_eq!(state.refusal(join("a", 5)), ControlRefusal::Revoked);
-    assert_eq!(state.refusal(enroll("u", "a")), ControlRefusal::Revoked);
+    assert_eq!(state.refusal(join("a", 5)), Refusal::Revoked);
+    assert_eq!(state.refusal(enroll("u", "a")), Refusal::Revoked);
 }
 
 #[test]
@@ -579,25 +578,25 @@ fn creating_a_token_twice_has_no_effect() {
     };
     assert!(matches!(
         state.refusal(create("t", other)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     for ttl in [Duration::ZERO, MAX_TOKEN_TTL + Duration::from_secs(1)] {
         assert!(matches!(
             state.refusal(lasting("u", token(1), ttl)),
-            ControlRefusal::Invalid { .. }
+            Refusal::Invalid { .. }
         ));
     }
     assert!(matches!(
         state.refusal(create("u", token(0))),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     let id = secret("t").public();
     state.event(ControlOperation::RevokeToken { id });
     assert_eq!(
         state.refusal(ControlOperation::RevokeToken { id }),
-        ControlRefusal::NoSuchToken
+        Refusal::NoSuchToken
     );
-    assert_eq!(state.refusal(enroll("t", "a")), ControlRefusal::NoSuchToken);
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::NoSuchToken);
 }
 
 #[test]
@@ -608,7 +607,7 @@ fn expired_tokens_do_not_count_towards_the_limit() {
     }
     assert!(matches!(
         state.refusal(create("more", token(1))),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     state.time = LATER.0;
     state.event(create("more", token(1)));
@@ -675,7 +674,7 @@ fn a_credential_is_valid_until_it_is_revoked() {
     );
     assert!(matches!(
         state.refusal(credential(4, Right::Read)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     let found = state
         .replicated
@@ -709,11 +708,11 @@ fn a_credential_is_valid_until_it_is_revoked() {
     let gone = CredentialId(4);
     assert_eq!(
         state.refusal(ControlOperation::RevokeCredential { id: gone }),
-        ControlRefusal::NoSuchCredential { id: gone }
+        Refusal::NoSuchCredential { id: gone }
     );
     assert_eq!(
         state.refusal(change(grants)),
-        ControlRefusal::NoSuchCredential { id: gone }
+        Refusal::NoSuchCredential { id: gone }
     );
 }
 
@@ -725,7 +724,7 @@ fn credentials_have_a_limit_and_unique_secrets() {
     }
     assert!(matches!(
         state.refusal(credential(5_000, Right::Read)),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     let mut state = StateHarness::with(AdmissionPolicy::Open);
     state.event(credential(1, Right::Read));
@@ -741,7 +740,7 @@ fn credentials_have_a_limit_and_unique_secrets() {
     };
     assert!(matches!(
         state.refusal(again),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
     let none = Credential {
         hash: Digest256::default(),
@@ -752,7 +751,7 @@ fn credentials_have_a_limit_and_unique_secrets() {
             id: CredentialId(3),
             credential: none
         }),
-        ControlRefusal::Invalid { .. }
+        Refusal::Invalid { .. }
     ));
 }
 
@@ -806,7 +805,7 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
     };
     assert_eq!(
         state.refusal(update(both.clone(), false)),
-        ControlRefusal::RoleNotAdmitted { role: kind("dns") }
+        Refusal::RoleNotAdmitted { role: kind("dns") }
     );
     state.event(ControlOperation::SetPermissions {
         key: member.key,
@@ -822,21 +821,21 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
     );
     assert_eq!(
         state.refusal(update(both, true)),
-        ControlRefusal::VoterNotAdmitted
+        Refusal::VoterNotAdmitted
     );
     let fewer = ControlOperation::SetPermissions {
         key: member.key,
         permissions: permissions(&["host"], false),
     };
     assert!(
-        matches!(state.refusal(fewer), ControlRefusal::Invalid { .. }),
+        matches!(state.refusal(fewer), Refusal::Invalid { .. }),
         "it still performs the other role"
     );
     let unknown = ControlOperation::SetPermissions {
         key: PublicKey([9; 32]),
         permissions: permissions(&["host"], false),
     };
-    assert_eq!(state.refusal(unknown), ControlRefusal::NotEnrolled);
+    assert_eq!(state.refusal(unknown), Refusal::NotEnrolled);
 }
 
 #[test]
@@ -1055,5 +1054,5 @@ fn a_drained_host_stays_drained_if_it_fails_and_joins_again() {
         is_drained: true,
         reason: None,
     };
-    assert_eq!(state.refusal(stranger), ControlRefusal::NotEnrolled);
+    assert_eq!(state.refusal(stranger), Refusal::NotEnrolled);
 }

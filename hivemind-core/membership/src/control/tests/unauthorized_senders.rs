@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LeaveReason;
@@ -11,7 +12,6 @@ use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
 
 use super::network::{Network, V1, V2, V3, V4};
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::node_message::ControlGroupMessage;
 
 const LONG: Duration = Duration::from_secs(10);
@@ -107,7 +107,7 @@ fn a_removed_voter_cannot_disturb_the_group_with_elections() {
         },
     );
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     let term = net.control(V1).term();

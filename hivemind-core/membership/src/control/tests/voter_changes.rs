@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, V4, key_of, request, signed};
 use super::with_voters as settings;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 const LONG: Duration = Duration::from_secs(10);
 
@@ -42,7 +42,7 @@ fn a_voter_that_leaves_is_demoted_first() {
     let mut net = Network::of(1, 4, settings(3));
     let outcome = net.propose_and_wait(V2, leave(V3));
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     net.until(LONG, "v4 replaces v3", |net| net.voters(V1) == [V1, V2, V4]);
@@ -55,7 +55,7 @@ fn a_leaving_leader_transfers_leadership_first() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V1, leave(V1));
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     let leader = net.leader().unwrap();
@@ -68,7 +68,7 @@ fn the_last_voter_cannot_leave() {
     let begin = net.now;
     assert_eq!(
         net.propose_and_wait(V1, leave(V1)),
-        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V1 })
+        Outcome::Refused(Refusal::StillVoter { node: V1 })
     );
     assert!(net.now.since(begin) < Duration::from_millis(100));
 }
@@ -78,7 +78,7 @@ fn the_last_voter_can_leave_if_a_replacement_exists() {
     let mut net = Network::of(1, 2, settings(1));
     let outcome = net.propose_and_wait(V1, leave(V1));
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     net.until(LONG, "v2 is the leader", |net| net.leader() == Some(V2));
@@ -96,7 +96,7 @@ fn a_leave_that_would_lose_the_quorum_is_refused() {
     // Without v2, only one of the two remaining voters would be reachable.
     assert_eq!(
         net.propose_and_wait(V1, leave(V2)),
-        ControlOutcome::Refused(ControlRefusal::StillVoter { node: V2 })
+        Outcome::Refused(Refusal::StillVoter { node: V2 })
     );
     assert_eq!(net.voters(V1).len(), 3);
 }
@@ -130,7 +130,7 @@ fn an_evicted_voter_is_demoted_and_its_key_is_revoked() {
     let nonce = net.nonce();
     assert_eq!(
         net.propose_and_wait(V1, signed(request("v3", nonce))),
-        ControlOutcome::Refused(ControlRefusal::Revoked)
+        Outcome::Refused(Refusal::Revoked)
     );
 }
 

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_raft::StateMachine;
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 
 use super::network::{Network, V1, V2, V3, request, signed};
-use crate::protocol::control_outcome::ControlOutcome;
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -37,7 +37,7 @@ fn two_eligible_members_are_a_voter_and_a_learner() {
     assert!(
         matches!(
             net.propose_and_wait(V1, signed(request("a", 5))),
-            ControlOutcome::Committed { .. }
+            Outcome::Committed { .. }
         ),
         "the cluster still works without v2"
     );
@@ -78,7 +78,7 @@ fn an_even_number_of_voters_becomes_odd_after_a_delay() {
                 reason: LeaveReason::Requested
             }
         ),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     assert_eq!(net.voters(V1), [V1, V2], "a replacement may join soon");
     net.until(LONG * 2, "only v1 votes", |net| net.voters(V1) == [V1]);
@@ -98,7 +98,7 @@ fn an_operator_can_choose_an_even_number_of_voters() {
     let mut net = of(2);
     assert!(matches!(
         net.propose_and_wait(V1, ControlOperation::AddVoter { node: V2 }),
-        ControlOutcome::Committed { .. }
+        Outcome::Committed { .. }
     ));
     net.until(LONG, "both vote", |net| net.voters(V1) == [V1, V2]);
     net.run(LONG * 3);
@@ -121,7 +121,7 @@ fn a_leaving_only_voter_is_replaced_by_the_learner() {
         },
     );
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
     assert_eq!((net.leader(), net.voters(V2)), (Some(V2), vec![V2]));

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::network::{Network, V1, V2, V3, V4, request};
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -19,7 +19,7 @@ fn of(count: u64) -> Network {
 fn commit(net: &mut Network, by: NodeId, operation: ControlOperation) {
     let outcome = net.propose_and_wait(by, operation);
     assert!(
-        matches!(outcome, ControlOutcome::Committed { .. }),
+        matches!(outcome, Outcome::Committed { .. }),
         "{outcome:?}"
     );
 }
@@ -64,7 +64,7 @@ fn a_removed_voter_can_be_added_again() {
     assert_eq!(net.voters(V1), [V1, V2]);
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V3 }),
-        ControlOutcome::Refused(ControlRefusal::NotVoting { node: V3 })
+        Outcome::Refused(Refusal::NotVoting { node: V3 })
     );
     commit(&mut net, V1, ControlOperation::AddVoter { node: V3 });
     until_vote(&mut net, &[V1, V2, V3]);
@@ -98,7 +98,7 @@ fn the_last_voter_cannot_be_removed() {
     commit(&mut net, V1, ControlOperation::RemoveVoter { node: V2 });
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: V1 }),
-        ControlOutcome::Refused(ControlRefusal::LastVoter { node: V1 })
+        Outcome::Refused(Refusal::LastVoter { node: V1 })
     );
     until_vote(&mut net, &[V1]);
     commit(&mut net, V1, ControlOperation::AddVoter { node: V2 });
@@ -122,16 +122,16 @@ fn unsuitable_members_are_refused() {
     ] {
         assert_eq!(
             net.propose_and_wait(V1, operation),
-            ControlOutcome::Refused(ControlRefusal::NotAMember { node: unknown })
+            Outcome::Refused(Refusal::NotAMember { node: unknown })
         );
     }
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::AddVoter { node: host }),
-        ControlOutcome::Refused(ControlRefusal::NotEligible { node: host })
+        Outcome::Refused(Refusal::NotEligible { node: host })
     );
     assert_eq!(
         net.propose_and_wait(V1, ControlOperation::RemoveVoter { node: host }),
-        ControlOutcome::Refused(ControlRefusal::NotVoting { node: host })
+        Outcome::Refused(Refusal::NotVoting { node: host })
     );
     assert_eq!(net.voters(V1), [V1, V2, V3]);
 }

@@ -17,7 +17,7 @@ pub(super) fn no_peers() -> GossipPeers {
 
 /// The log of the first voter after it has committed `events`.
 pub(super) fn leader(events: &[Event]) -> (EventLog, TestContext) {
-    let mut context = TestContext::with_transmit_queue(1);
+    let mut context = TestContext::new(1);
     let mut log = EventLog::new(bootstrap(), 16 << 20);
     for event in events {
         let logged = LogEvent::new(log.position().index.next(), Default::default(), event);
@@ -30,7 +30,7 @@ pub(super) fn leader(events: &[Event]) -> (EventLog, TestContext) {
 pub(super) fn follower() -> (EventLog, TestContext) {
     (
         EventLog::new(bootstrap(), 64 << 10),
-        TestContext::with_transmit_queue(2),
+        TestContext::new(2),
     )
 }
 
@@ -193,7 +193,7 @@ fn a_batch_cannot_appoint_the_voter_that_signs_it() {
 fn a_batch_across_a_change_of_voters_has_a_checkpoint_for_each_part() {
     let (mut first, mut first_context) = leader(&[joins(2, 4), vec![voter(2)]].concat());
     // Member 2 leads from here on. It got the first part from the former leader.
-    let mut second_context = TestContext::with_transmit_queue(2);
+    let mut second_context = TestContext::new(2);
     let mut second = EventLog::new(bootstrap(), 16 << 20);
     let first_part = pull_batch(&mut first, &mut first_context, second.position());
     second.handle_message(
@@ -413,7 +413,7 @@ fn a_tail_keeps_few_checkpoints_and_can_answer_a_pull_from_any_position() {
             )
         });
         let mut log = EventLog::new(cluster_state, 64 << 10);
-        let mut context = TestContext::with_transmit_queue(3);
+        let mut context = TestContext::new(3);
         let response = pull(&mut relay, &mut relay_context, 3, *after);
         receive(&mut log, &mut context, response);
         assert_eq!(log.position(), relay.position(), "from {after}");
@@ -517,7 +517,7 @@ fn events_from_before_a_restart_are_kept_as_history_but_not_sent_to_peers() {
         last + 1,
         "without checkpoints, peers cannot use these events"
     );
-    let mut context = TestContext::with_transmit_queue(1);
+    let mut context = TestContext::new(1);
     log.commit(
         vec![LogEvent::new(
             log.position().index.next(),

@@ -61,7 +61,6 @@ impl BackupMessage {
     }
 
     /// The host for a request, and the voter for a response.
-    #[doc(hidden)]
     pub fn recipient(&self) -> NodeId {
         if self.is_request() {
             self.transfer.host

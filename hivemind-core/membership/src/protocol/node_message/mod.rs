@@ -1,4 +1,4 @@
-//! Everything that one node can send to another, as one open enum.
+//! Everything that one node can send to another.
 
 pub mod backup;
 pub mod batch;
@@ -15,6 +15,7 @@ mod suspects;
 pub mod symptoms;
 
 use bytes::Bytes;
+use hivemind_types::wire::command::{Outcome};
 use hivemind_types::error::WireError;
 use hivemind_types::ids::{GroupId, ProposalId};
 use hivemind_types::wire::control_operation::ControlOperation;
@@ -31,7 +32,6 @@ use self::ship::ShipMessage;
 pub use self::site::SiteMessage;
 pub use self::suspects::SuspectList;
 use self::symptoms::SymptomsMessage;
-use super::control_outcome::ControlOutcome;
 use super::frame::{self, Channel, Header};
 use super::message::{
     AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, GroupOutcome, GroupRequest,
@@ -39,12 +39,11 @@ use super::message::{
 };
 
 /// Messages of the control plane's Raft group.
-pub type ControlGroupMessage = GroupMessage<ControlOperation, ControlOutcome>;
+pub type ControlGroupMessage = GroupMessage<ControlOperation, Outcome>;
 
 /// The content of a frame. The position of a variant is its number in the encoding.
 ///
-/// With `remote`, serde derives plain functions. The module `released` adds its disguises to them,
-/// and implements the traits.
+/// With `remote`, serde derives plain functions. `codec` implements the traits with them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(remote = "Self", rename = "Message")]
 pub enum NodeMessage {
@@ -58,7 +57,7 @@ pub enum NodeMessage {
     Events(EventsMessage),
     /// Spreads the configs of hosts.
     Configs(ConfigsMessage),
-    /// Reports and lists problems, before the feature `v0-1-3`.
+    /// Lists the problems without their symptoms, and reports that a host has none.
     Problems(ProblemsMessage),
     /// For a Raft group other than the control plane's.
     Group {
@@ -96,14 +95,14 @@ pub enum NodeMessage {
     },
     /// Limits what crosses the link of a ship.
     Ship(ShipMessage),
-    /// Reports and lists problems, with the feature `v0-1-3`.
+    /// Reports and lists problems.
     Symptoms(SymptomsMessage),
-    /// Names the members whose ports a subscriber should probe, with the feature `v0-1-4`.
+    /// Names the members whose ports a subscriber should probe.
     Suspects(SuspectList),
-    /// Proves a fork of the event log, with the feature `v0-1-4`.
+    /// Proves a fork of the event log.
     Fork(ForkMessage),
 
-    // Add variants here. The remaining ones have no number: the module `released` disguises them.
+    // Add variants here. The remaining ones have no number: `codec` encodes them as others.
     /// Finds out which sites are reachable.
     #[serde(skip)]
     Site(SiteMessage),
@@ -140,6 +139,7 @@ pub enum NodeMessage {
 }
 
 /// A decoded frame.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeFrame {
     /// What the sender says about itself.
     pub header: Header,

@@ -17,7 +17,7 @@ pub struct LastingSymptom {
     pub symptom: Symptom,
 }
 
-/// The released shape, which has no notices.
+/// The shape of the library, which has no notices.
 pub fn as_problems(symptoms: &[LastingSymptom]) -> Vec<Problem> {
     let faults = symptoms.iter().filter(|one| !one.symptom.is_notice());
     faults
@@ -68,7 +68,7 @@ impl SymptomsMessage {
         }
     }
 
-    /// What version 0.1.2 can read of it.
+    /// The same message without the fields of its symptoms.
     pub fn texts(&self) -> ProblemsMessage {
         match self {
             SymptomsMessage::Report(symptoms) => ProblemsMessage::Report(as_problems(symptoms)),

@@ -31,7 +31,7 @@ impl Model {
         let cluster_state = cluster_state_with(neighborhoods, size);
         let mut rng = Rng::new(seed);
         let nodes = cluster_state.member_ids().iter().map(|node| {
-            let mut context = TestContext::with_transmit_queue(node.counter());
+            let mut context = TestContext::new(node.counter());
             context.rng = rng.fork();
             let mut peers = PeerSampling::default();
             peers.start(1, &mut context.ctx());
@@ -299,7 +299,7 @@ fn with_pending_request() -> (PeerSampling, TestContext, ClusterState) {
     let cluster_state = cluster_state_with(4, 8)
         .state_for(id(2))
         .expect("it is a member");
-    let mut context = TestContext::with_transmit_queue(2);
+    let mut context = TestContext::new(2);
     let mut peers = PeerSampling::default();
     peers.start(1, &mut context.ctx());
     peers.add_candidates([hint(10, 1)], 3, &mut Rng::new(1), |_| true);

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use hivemind_membership::fixture::TestContext;
-use hivemind_membership::protocol::message::{GroupMessage, Message};
+use hivemind_membership::protocol::message::{GroupMessage};
+use hivemind_membership::protocol::node_message::{NodeMessage};
 use hivemind_raft::{Job, map_message};
 use hivemind_records::internal::Operation;
 use hivemind_records::internal::wire::encode_operation;
@@ -43,9 +44,9 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
             }
         }
         let from = test.node;
-        let sent = test.sent();
+        let sent = test.take_transmits();
         for sent in sent {
-            if let (Message::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
+            if let (NodeMessage::Group { message, .. }, [_, _]) = (sent.message, &*voters) {
                 let (replica, test) = &mut voters[(turn + 1) % 2];
                 let message = map_message(message, Batch::from, BatchOutcome::Whole);
                 replica.handle(ReplicaInput::Message { from, message }, &mut test.ctx());
@@ -100,7 +101,7 @@ fn proposals_that_arrive_together_share_one_message() {
     }
     leader.process(true, &mut test.ctx());
     let sizes: Vec<usize> = test
-        .sent()
+        .take_transmits()
         .iter()
         .map(|sent| crate::wire::codec::encode(&sent.message).len())
         .collect();
@@ -154,7 +155,7 @@ fn a_leader_whose_clock_jumps_during_a_transfer_begins_its_term_again_afterwards
         "the owner would process again, without end"
     );
 
-    let _lost_transfer = test.sent();
+    let _lost_transfer = test.take_transmits();
     leader
         .group
         .as_mut()

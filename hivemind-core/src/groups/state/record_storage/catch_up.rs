@@ -83,7 +83,7 @@ impl<D: ReplicatedData> hivemind_raft::CatchUp<ReplicatedState<D>> for RecordRec
         };
         let proof = match proof {
             CatchUpProof::Digests => Proof::Digests,
-            CatchUpProof::Contents => Proof::Records,
+            
             CatchUpProof::Earlier => Proof::Earlier,
         };
         set_proof(&mut catch_up, proof);

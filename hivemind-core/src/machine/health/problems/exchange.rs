@@ -29,7 +29,6 @@ use crate::node_message::symptoms::{LastingSymptom, SymptomsMessage};
 use crate::problem::{MAX_PROBLEMS, ProblemKind};
 use crate::time::Now;
 use crate::view::View;
-use crate::wire::feature::V0_1_3;
 
 /// The whole list behind the last [`Reply::Problems`], which has space only for kinds and texts.
 pub fn last_problem_list(machine: &Machine) -> ProblemList {
@@ -122,13 +121,9 @@ impl ProblemExchange<'_> {
     }
 
     fn send_symptoms(&mut self, recipients: &[NodeId], message: SymptomsMessage) {
-        let has_feature = self.state.is_some_and(|state| state.has_feature(V0_1_3));
-        let message = if has_feature && !message.is_empty() {
-            NodeMessage::Symptoms(message)
-        } else {
-            NodeMessage::Problems(message.texts())
-        };
-        for &node in recipients {
+        // Version 0.1.5 sends an empty message in the shorter form.
+let message = if message.is_empty() { NodeMessage::Problems(message.texts()) } else { NodeMessage::Symptoms(message) };
+for &node in recipients {
             self.ctx.transmit(node, Channel::Ordered, message.clone());
         }
     }

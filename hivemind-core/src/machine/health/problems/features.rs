@@ -1,18 +1,18 @@
 //! Names the hosts that delay a feature.
 
-use std::time::Duration;
 
-use hivemind_membership::control::{ControlPlane, FeatureRollout, needs_operator};
+
+use hivemind_membership::control::{ControlPlane, FeatureRollout, gate_blockers};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::settings::Settings;
-use crate::wire::feature::{self, FeatureName, FeatureProgress};
+use crate::wire::feature::{self, FeatureName};
 
 /// The maximum number of hosts that a problem names.
 const MAX_NAMED: usize = 5;
 
-/// The features that wait for hosts or for the operator. One voter reports each: the leader, or
+/// The features that wait for hosts. One voter reports each: the leader, or
 /// the first voter that knows the feature if the leader does not.
 pub(super) fn delayed_features(
     own: NodeId,
@@ -35,17 +35,8 @@ pub(super) fn delayed_features(
         if reporter != own || state.is_held(feature) {
             return None;
         }
-        let FeatureProgress {
-            lacking, remaining, ..
-        } = rollout.progress(feature, control.state()?)?;
-        // Before the end of the day, this advice would end the time for a downgrade too early.
-        if remaining == Some(Duration::ZERO) && needs_operator(feature, state) {
-            return Some(format!(
-                "the feature {feature} waits for you: it gives separate catalogs to sites that differ in roles.consul_api.datacenter; \
-                 check the names with `hivemind consul status`, and run `hivemind features enable {feature}`"
-            ));
-        }
-        let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
+        let lacking = rollout.progress(feature, control.state()?)?.lacking;
+let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
         let more = if lacking.len() > MAX_NAMED {
             " and more hosts (see `hivemind features list`)"
         } else {
@@ -60,6 +51,16 @@ pub(super) fn delayed_features(
         .features
         .iter()
         .filter(|feature| !state.features().contains(*feature))
-        .filter_map(describe)
+        .filter_map(describe).chain(delayed_gate(own, control, state))
         .collect()
+}
+
+fn delayed_gate(own: NodeId, control: &ControlPlane, state: &ClusterState) -> Option<String> {
+    if control.leader() != Some(own) {
+        return None;
+    }
+    let named = feature::listed(gate_blockers(own, state).chunks(MAX_NAMED).next()?);
+    Some(format!(
+        "the upgrade waits for {named}; upgrade each of these hosts and start it. If one is gone for good, run `hivemind member delete NAME`"
+    ))
 }

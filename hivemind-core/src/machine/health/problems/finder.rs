@@ -191,11 +191,7 @@ impl ProblemFinder<'_> {
             );
             found.extend(region_problems(state, leader.lost_regions()));
         }
-        found.extend(named(
-            ProblemKind::Settings,
-            "site",
-            sites::disabled_feature(self.host.settings, state),
-        ));
+        
         if let Some(control) = self.control {
             let delayed = delayed_features(
                 self.host.node,

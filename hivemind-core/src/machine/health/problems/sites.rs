@@ -7,8 +7,7 @@ use hivemind_types::internal::{ProblemSeverity, ProblemSubject, Symptom};
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
 use crate::problem::ProblemKind;
-use crate::settings::Settings;
-use crate::wire::feature::SITES;
+
 
 /// The problem of a site without its link. A ship has the same id for it as the shore.
 pub(super) fn cut_off(kind: ProblemKind, site: &str, message: String) -> Symptom {
@@ -101,13 +100,3 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
     ))
 }
 
-/// The setting `site` has no effect yet.
-pub(super) fn disabled_feature(settings: &Settings, state: &ClusterState) -> Option<String> {
-    if state.has_feature(SITES) {
-        return None;
-    }
-    let site = settings.location()?.site;
-    Some(format!(
-        "this host is not in the site {site} yet, because the feature sites is not enabled; see `hivemind features`"
-    ))
-}

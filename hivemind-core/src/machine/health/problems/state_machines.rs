@@ -7,7 +7,6 @@ use crate::cluster_state::ClusterState;
 use crate::groups::Groups;
 use crate::ids::{GroupId, NodeId};
 use crate::problem::ProblemKind;
-use crate::wire::feature::V0_1_3;
 use crate::wire::region::RegionName;
 
 pub(super) fn state_machine_problems(
@@ -23,7 +22,7 @@ pub(super) fn state_machine_problems(
     {
         if groups.is_unused(GroupId::of_state_machine(name.as_str())) {
             problems.extend(
-                missing_state_machine(own, name, state)
+                missing_state_machine(name, state)
                     .map(|message| of_region(name, "missing", message)),
             );
         } else {
@@ -51,17 +50,11 @@ pub(super) fn state_machine_problems(
     problems
 }
 
-fn missing_state_machine(own: NodeId, name: &RegionName, state: &ClusterState) -> Option<String> {
+fn missing_state_machine( name: &RegionName, state: &ClusterState) -> Option<String> {
     let create = format!("`hivemind region create {name} --state-machine`");
-    if !state.has_feature(V0_1_3) {
-        // Only a voter can tell.
-        return state.is_voter(own).then(|| {
-            format!(
-                "this voter has installed the state machine {name}, but gets no \
-                 replica; start the other voters. If it is new, run `hivemind features enable \
-                 {V0_1_3}`, and then {create}"
-            )
-        });
+    // Before the gate, a state machine has the voters of the cluster, and they may be late.
+    if !state.has_passed_gate() {
+        return None;
     }
     Some(match state.region(name) {
         Some(_) => format!(
@@ -92,8 +85,7 @@ fn voter_without_copy(
         .voters()
         .find(|voter| !configuration.incoming.contains(voter) && !state.has_failed(*voter))?;
     Some(format!(
-        "the voter {} has no replica of the state machine {name}; run its program there. With \
-         the feature {V0_1_3}, other hosts can hold it",
+        "the voter {} has no replica of the state machine {name}; run its program there",
         name_of(state, voter)
     ))
 }

@@ -17,7 +17,6 @@ use hivemind_api::model::BackupOptions;
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::internal::RegionBackup;
 use hivemind_core::machine::Backup;
-use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::GLOBAL;
 use hivemind_runtime::backup::BackupFile;
@@ -177,12 +176,9 @@ impl Findings {
                 }
             }
         }
-        // Without the feature, a node counts nothing as lost, and decoding a region may take much
-        // memory.
-        let may_have_losses = state.has_feature(RECORDS_3) || matches!(source, Source::Folders(_));
         Ok(Findings {
             cluster: state.cluster(),
-            has_losses: may_have_losses && report_losses(backup, regions(state), printer),
+            has_losses:  report_losses(backup, regions(state), printer),
             regions_on_ships: report_regions_on_ships(backup, state, printer),
             missing,
             warnings,

@@ -130,7 +130,7 @@ impl NodeBuilder {
                 });
             node.tasks
                 // Not supervised: it runs once. If it fails, the original stays until the next start.
-                .spawn(crate::legacy::remove_original_when_running(
+                .spawn(crate::migrated_folder::remove_original_when_running(
                     node.handle.clone(),
                     folder.clone(),
                 ));

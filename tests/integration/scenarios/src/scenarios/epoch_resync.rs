@@ -1,6 +1,6 @@
 //! How nodes resync if the events that they missed were removed.
 
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_sim::roles;
 
 use super::{
@@ -67,7 +67,7 @@ fn resync_after_compaction<S: ClusterHarness>(
             == 5
     });
     let floor = cluster.read("voter1").index.next();
-    commit(&mut cluster, "voter1", Command::AdvanceEpoch { floor });
+    commit(&mut cluster, "voter1", ControlOperation::AdvanceEpoch { floor });
 
     bring_back(&mut cluster);
     cluster.wait_until("both have resynced into the new epoch", timeout, |views| {

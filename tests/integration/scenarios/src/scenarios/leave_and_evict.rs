@@ -1,7 +1,8 @@
 //! How nodes leave.
 
 use hivemind_core::machine::HaltReason;
-use hivemind_core::wire::command::{Command, Refusal};
+use hivemind_core::wire::command::{Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 use super::{all_know, commit, host, start_healthy_cluster, subscriber, version};
@@ -38,7 +39,7 @@ pub fn a_node_that_an_operator_removes_does_not_rejoin<S: ClusterHarness>(
     commit(
         &mut cluster,
         "voter1",
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Requested,
         },
@@ -59,7 +60,7 @@ pub fn an_evicted_node_cannot_rejoin<S: ClusterHarness>(options: S::Options) -> 
     commit(
         &mut cluster,
         "voter1",
-        Command::Leave {
+        ControlOperation::Leave {
             node,
             reason: LeaveReason::Evicted,
         },

@@ -15,7 +15,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::Seq;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Command, Outcome};
+use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_sim::roles;
 
@@ -185,7 +186,7 @@ fn has_version(views: &ViewsByName, node: &str, host: &str, seq: Seq) -> bool {
 }
 
 /// Proposes a command, and requires that it is committed.
-fn commit(cluster: &mut impl ClusterHarness, at: &str, command: Command) {
+fn commit(cluster: &mut impl ClusterHarness, at: &str, command: ControlOperation) {
     let outcome = cluster.propose(at, command.clone());
     assert!(
         matches!(outcome, Outcome::Committed { .. }),
@@ -200,7 +201,7 @@ fn announce_restarts(cluster: &mut impl ClusterHarness, names: &[&str]) {
         commit(
             cluster,
             text,
-            Command::AnnounceRestart { node, grace: GRACE },
+            ControlOperation::AnnounceRestart { node, grace: GRACE },
         );
     }
 }

@@ -1,7 +1,8 @@
 //! What still works without a quorum.
 
 use hivemind_core::machine::Phase;
-use hivemind_core::wire::command::{Command, Outcome, Refusal};
+use hivemind_core::wire::command::{Outcome, Refusal};
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_sim::roles;
 
@@ -32,7 +33,7 @@ pub fn without_a_quorum_configs_still_spread_but_membership_is_frozen<S: Cluster
     cluster.wait_until("configs still spread", join, |views| {
         has_version(views, "dns1", "web1", seq)
     });
-    let leave = Command::Leave {
+    let leave = ControlOperation::Leave {
         node: before.node,
         reason: LeaveReason::Requested,
     };

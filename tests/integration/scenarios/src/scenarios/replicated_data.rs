@@ -9,7 +9,7 @@ use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName,
     Subject, SubjectFilter,
 };
-use hivemind_core::wire::command::Command;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 
 const KEY: &str = "settings/colour";
@@ -85,7 +85,7 @@ pub fn records_survive_restarts_and_changes_of_the_voters<S: ClusterHarness>(
     commit(
         &mut cluster,
         "voter2",
-        Command::Leave {
+        ControlOperation::Leave {
             node: evicted,
             reason: LeaveReason::Evicted,
         },

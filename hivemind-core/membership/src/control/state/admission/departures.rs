@@ -12,7 +12,6 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{AdmissionPolicy, Enrollment, EnrollmentInfo};
 use hivemind_types::wire::credential_terms::Period;
 use hivemind_types::wire::event::Event;
-use hivemind_types::wire::feature::{HOSTS_2, V0_1_3};
 
 use super::AdmissionState;
 
@@ -76,7 +75,7 @@ impl AdmissionState {
         let is_ephemeral = self.ephemeral.has_host(key);
         // Older voters mark only the names of ephemeral hosts. The operation that removes a mark
         // needs `hosts-2`.
-        if is_ephemeral || (cluster_state.has_feature(V0_1_3) && cluster_state.has_feature(HOSTS_2))
+        if is_ephemeral || (cluster_state.has_rules_of_0_1_3() && cluster_state.keeps_absent_hosts())
         {
             self.ephemeral.vacate(enrolled.name.clone());
         }
@@ -85,7 +84,7 @@ impl AdmissionState {
         }
         if let Some(token) = enrolled.token
             && self.tokens.contains_key(&token)
-            && cluster_state.has_feature(V0_1_3)
+            && cluster_state.has_rules_of_0_1_3()
         {
             self.gone_hosts.insert(
                 enrolled.name.clone(),

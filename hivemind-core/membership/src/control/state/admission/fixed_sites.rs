@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::PublicKey;
 use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::imbl_serde;
@@ -10,7 +11,6 @@ use hivemind_types::wire::site::{Location, SiteName};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// Only voters and learners know these. Empty without the feature `sites`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -54,7 +54,7 @@ impl FixedSites {
         &self,
         member: &MemberInfo,
         features: &BTreeSet<FeatureName>,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         let Some(fixed) = self.hosts.get(&member.key) else {
             return Ok(());
         };
@@ -65,7 +65,7 @@ impl FixedSites {
         if wanted == Some(fixed.as_str()) || wanted == member.site() {
             Ok(())
         } else {
-            Err(ControlRefusal::SiteIsFixed {
+            Err(Refusal::SiteIsFixed {
                 site: fixed.clone(),
             })
         }

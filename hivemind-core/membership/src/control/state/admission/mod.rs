@@ -9,6 +9,7 @@ mod gone_hosts;
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Refusal, check_token};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeName, PublicKey, SectionKind};
@@ -18,7 +19,6 @@ use hivemind_types::wire::access::{
     AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS,
     NodePermissions, SignedEnrollment, Token,
 };
-use hivemind_types::wire::command::check_token;
 use hivemind_types::wire::ephemeral::{check_ephemeral_token, refuse_votes};
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::grants::Grants;
@@ -34,7 +34,6 @@ use self::fixed_sites::FixedSites;
 use self::gone_hosts::GoneHosts;
 use super::Decision;
 use super::join::validate_roles;
-use crate::protocol::control_outcome::ControlRefusal;
 
 /// The maximum number of revoked keys. They are never removed, so they need a limit.
 const MAX_REVOKED: usize = 1 << 16;
@@ -228,7 +227,7 @@ impl AdmissionState {
 
     pub(super) fn fix_token_site(&mut self, id: PublicKey, site: &SiteName) -> Decision {
         if !self.tokens.contains_key(&id) {
-            return Err(ControlRefusal::NoSuchToken);
+            return Err(Refusal::NoSuchToken);
         }
         self.fixed_sites.tokens.insert(id, site.clone());
         Ok(None)
@@ -243,7 +242,7 @@ impl AdmissionState {
         let name = self
             .enrolled_keys
             .get(&key)
-            .ok_or(ControlRefusal::NotEnrolled)?
+            .ok_or(Refusal::NotEnrolled)?
             .name
             .clone();
         if self.fixed_sites.hosts.get(&key) == site {
@@ -258,7 +257,7 @@ impl AdmissionState {
 
     pub(super) fn revoke_token(&mut self, id: PublicKey, now: Timestamp) -> Decision {
         if self.tokens.remove(&id).is_none() {
-            return Err(ControlRefusal::NoSuchToken);
+            return Err(Refusal::NoSuchToken);
         }
         self.remove_expired_tokens(now);
         Ok(Some(Event::AdmissionChanged(
@@ -344,12 +343,12 @@ impl AdmissionState {
         request: &Enrollment,
         cluster_state: &ClusterState,
         now: Timestamp,
-    ) -> Result<Option<&Token>, ControlRefusal> {
+    ) -> Result<Option<&Token>, Refusal> {
         if request.cluster != cluster_state.cluster() {
-            return Err(ControlRefusal::BadProof);
+            return Err(Refusal::BadProof);
         }
         if self.revoked_keys.contains(&request.key) {
-            return Err(ControlRefusal::Revoked);
+            return Err(Refusal::Revoked);
         }
         if self
             .enrolled_keys
@@ -361,16 +360,16 @@ impl AdmissionState {
         let token = self
             .tokens
             .get(&request.token)
-            .ok_or(ControlRefusal::NoSuchToken)?;
+            .ok_or(Refusal::NoSuchToken)?;
         if token.expires <= now {
-            return Err(ControlRefusal::TokenExpired);
+            return Err(Refusal::TokenExpired);
         }
         let is_ephemeral = self.ephemeral.tokens.contains_key(&request.token);
         let owner = self.other_owner(request, cluster_state);
         // A host that takes over a name gets the use of its predecessor.
         let needs_use = self.uses_up_token(request) && !(is_ephemeral && owner.is_some());
         if needs_use && token.uses == 0 {
-            return Err(ControlRefusal::TokenUsedUp);
+            return Err(Refusal::TokenUsedUp);
         }
         if is_ephemeral {
             refuse_votes(request.voter, request.roles.iter().map(|role| &role.name))?;
@@ -387,7 +386,7 @@ impl AdmissionState {
         if let Some(owner) =
             owner.filter(|owner| !self.may_take_over(owner, request, cluster_state, now))
         {
-            return Err(ControlRefusal::NameInUse {
+            return Err(Refusal::NameInUse {
                 name: request.name.clone(),
                 owner,
             });
@@ -416,7 +415,7 @@ impl AdmissionState {
         cluster_state: &ClusterState,
     ) -> Decision {
         if let Some(member) = cluster_state.member_by_key(&key) {
-            return Err(ControlRefusal::StillMember { node: member.node });
+            return Err(Refusal::StillMember { node: member.node });
         }
         // A cluster with open admission has hosts that are not enrolled.
         let absent = cluster_state
@@ -439,9 +438,9 @@ impl AdmissionState {
         &mut self,
         key: PublicKey,
         cluster_state: &ClusterState,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         if self.revoked_keys.len() >= MAX_REVOKED {
-            return Err(ControlRefusal::Invalid {
+            return Err(Refusal::Invalid {
                 reason: format!("{MAX_REVOKED} keys are already revoked, which is the maximum"),
             });
         }
@@ -474,7 +473,7 @@ impl AdmissionState {
         let enrolled = self
             .enrolled_keys
             .get(&key)
-            .ok_or(ControlRefusal::NotEnrolled)?;
+            .ok_or(Refusal::NotEnrolled)?;
         if enrolled.token.is_none() {
             return invalid("this host created the cluster and may do everything; change its settings, and restart it".into());
         }
@@ -489,14 +488,14 @@ impl AdmissionState {
             check_permissions(permissions, &member.roles, member.voter_eligible)
         }) {
             Ok(()) => {}
-            Err(ControlRefusal::VoterNotAdmitted) => {
+            Err(Refusal::VoterNotAdmitted) => {
                 return invalid(
                     "the host may vote now; first remove `voter = true` from its settings, and restart it".into(),
                 );
             }
             Err(
-                ControlRefusal::RoleNotAdmitted { role }
-                | ControlRefusal::KindNotAdmitted { role, .. },
+                Refusal::RoleNotAdmitted { role }
+                | Refusal::KindNotAdmitted { role, .. },
             ) => {
                 return invalid(format!(
                     "the host performs the role {role} now; first remove it from its settings, and restart it"
@@ -546,7 +545,7 @@ impl AdmissionState {
         let reason = if is_drained { reason.cloned() } else { None };
         let member = cluster_state.member_by_key(&key);
         if member.is_none() && self.enrolled_keys.get(&key).is_none() {
-            return Err(ControlRefusal::NotEnrolled);
+            return Err(Refusal::NotEnrolled);
         }
         let is_changed = self.drained_keys.get(&key) != is_drained.then_some(&reason);
         // A member gets an event of its own, below.
@@ -586,16 +585,16 @@ impl AdmissionState {
         name: &NodeName,
         roles: &[RoleSpec],
         voter: bool,
-    ) -> Result<(), ControlRefusal> {
+    ) -> Result<(), Refusal> {
         if self.policy == AdmissionPolicy::Open && !self.ephemeral.needs_enrollment(key) {
             return Ok(());
         }
         let enrolled = self
             .enrolled_keys
             .get(key)
-            .ok_or(ControlRefusal::NotEnrolled)?;
+            .ok_or(Refusal::NotEnrolled)?;
         if enrolled.name != *name {
-            return Err(ControlRefusal::EnrolledAs {
+            return Err(Refusal::EnrolledAs {
                 name: enrolled.name.clone(),
             });
         }
@@ -611,16 +610,16 @@ impl AdmissionState {
 /// command to the log.
 ///
 /// # Errors
-/// [`ControlRefusal::Invalid`] or [`ControlRefusal::BadProof`]. The joining node is at fault.
+/// [`Refusal::Invalid`] or [`Refusal::BadProof`]. The joining node is at fault.
 pub(in crate::control) fn validate_enrollment(
     signed: &SignedEnrollment,
     keys: &dyn Keys,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     validate_roles(&signed.enrollment.roles)?;
     if signed.has_valid_signatures(keys) {
         Ok(())
     } else {
-        Err(ControlRefusal::BadProof)
+        Err(Refusal::BadProof)
     }
 }
 
@@ -629,14 +628,14 @@ fn check_permissions(
     permissions: &NodePermissions,
     roles: &[RoleSpec],
     voter: bool,
-) -> Result<(), ControlRefusal> {
+) -> Result<(), Refusal> {
     for role in roles {
         let Some(admitted) = permissions
             .roles
             .iter()
             .find(|admitted| admitted.name == role.name)
         else {
-            return Err(ControlRefusal::RoleNotAdmitted {
+            return Err(Refusal::RoleNotAdmitted {
                 role: role.name.clone(),
             });
         };
@@ -647,14 +646,14 @@ fn check_permissions(
         let kind = beyond(&role.publishes, &admitted.publishes)
             .or_else(|| beyond(&role.subscribes, &admitted.subscribes));
         if let Some(kind) = kind {
-            return Err(ControlRefusal::KindNotAdmitted {
+            return Err(Refusal::KindNotAdmitted {
                 role: role.name.clone(),
                 kind,
             });
         }
     }
     if voter && !permissions.voter {
-        Err(ControlRefusal::VoterNotAdmitted)
+        Err(Refusal::VoterNotAdmitted)
     } else {
         Ok(())
     }
@@ -683,6 +682,6 @@ fn is_enrolled(known: &EnrollmentInfo, request: &Enrollment) -> bool {
         && check_permissions(&known.permissions, &request.roles, request.voter).is_ok()
 }
 
-fn invalid<T>(reason: String) -> Result<T, ControlRefusal> {
-    Err(ControlRefusal::Invalid { reason })
+fn invalid<T>(reason: String) -> Result<T, Refusal> {
+    Err(Refusal::Invalid { reason })
 }

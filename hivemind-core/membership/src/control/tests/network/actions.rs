@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, ProposalId};
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::JoinRequest;
 use protobuf::Message as _;
@@ -15,7 +15,6 @@ use super::join_requests::{key_of, request, signed};
 use super::{Network, Node, V1};
 use crate::context::Report;
 use crate::control::ControlPlane;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::protocol::message;
 use crate::protocol::node_message::ControlGroupMessage;
 
@@ -87,7 +86,7 @@ impl Network {
         id
     }
 
-    pub(in crate::control::tests) fn outcome(&self, id: ProposalId) -> Option<&ControlOutcome> {
+    pub(in crate::control::tests) fn outcome(&self, id: ProposalId) -> Option<&Outcome> {
         self.node(id.node).outcomes.get(&id)
     }
 
@@ -96,7 +95,7 @@ impl Network {
         &mut self,
         node: NodeId,
         operation: ControlOperation,
-    ) -> ControlOutcome {
+    ) -> Outcome {
         let id = self.propose(node, operation);
         self.until(Duration::from_secs(8), "an outcome", |net| {
             net.outcome(id).is_some()
@@ -131,7 +130,7 @@ impl Network {
         let nonce = join_request.nonce;
         let outcome = self.propose_and_wait(through, signed(join_request));
         assert!(
-            matches!(outcome, ControlOutcome::Committed { .. }),
+            matches!(outcome, Outcome::Committed { .. }),
             "{outcome:?}"
         );
         let node = self

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{fs, io};
 
-use hivemind_core::control::legacy::convert_log;
+use hivemind_core::control::replay::convert_log;
 use hivemind_core::ids::GroupId;
 use hivemind_core::keys::Keys as _;
 use hivemind_core::storage::{RecoveredRaftLog, RecoveredState};

@@ -1,9 +1,11 @@
-//! Encodes a [`PeerMessage`] as the body of the query in which releases disguise it.
+//! Encodes a [`PeerMessage`] as the body of a query.
 
-use hivemind_membership::released::{MAX_DECODED_BYTES, PEER_MARKER};
+use hivemind_membership::protocol::codec::{MAX_DECODED_BYTES, PEER_MARKER};
 use hivemind_types::internal::{decode_room, encode_room};
 
-use crate::node_message::{EncodedPeerMessage, PeerMessage};
+use hivemind_membership::protocol::node_message::EncodedPeerMessage;
+
+use super::peer::PeerMessage;
 use crate::wire::codec;
 
 impl PeerMessage {

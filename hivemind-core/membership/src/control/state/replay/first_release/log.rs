@@ -2,13 +2,13 @@
 
 use hivemind_raft::log_entry::{self, EntryContent};
 use hivemind_raft::{StateMachine as _, log_of_snapshot};
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::GroupId;
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{AdmissionPolicy, EnrollmentInfo, NodePermissions, Token};
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::Proposal;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use serde::Serialize;
@@ -16,7 +16,6 @@ use thiserror::Error;
 
 use super::{ReplicatedState, converted_id, formats, old_rules};
 use crate::control::state::snapshot_format;
-use crate::protocol::control_outcome::ControlOutcome;
 use crate::storage::{RaftEntry, RecoveredRaftLog};
 
 /// The maximum size of an old snapshot or entry.
@@ -159,7 +158,7 @@ fn convert_state(bytes: &[u8]) -> Result<ReplicatedState, SnapshotError> {
     let outcomes: Vec<_> = old
         .outcomes
         .iter()
-        .map(|(id, _)| (converted_id(*id), ControlOutcome::OutcomeUnknown))
+        .map(|(id, _)| (converted_id(*id), Outcome::OutcomeUnknown))
         .collect();
     let join_grants = (old.last_counter, old.granted);
     let parts = (

@@ -1,12 +1,15 @@
-//! The messages that releases send in the shape of other messages. These bytes never change, and
-//! the list never grows.
+//! The messages that are encoded as other messages. These bytes never change, and the list never
+//! grows.
 //!
-//! | message | disguise |
+//! | message | is encoded as |
 //! |---|---|
-//! | `Site` | a SWIM packet of a neighborhood that cannot exist. Older nodes ignore it |
+//! | `Site` | a SWIM packet of a neighborhood that cannot exist |
 //! | `Peer` | a query with the number 0, which no real query has. It begins with [`PEER_MARKER`], or is a report of free space |
 //! | `Request` | such a query that begins with [`CHANNEL_MARKER`] |
 //! | `Response` | a `GroupMessage::Answer` with that number and that marker |
+
+#[cfg(test)]
+mod tests;
 
 use bytes::Bytes;
 use hivemind_types::error::WireError;
@@ -15,10 +18,14 @@ use hivemind_types::internal::decode_room;
 use hivemind_types::wire::codec;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::MAX_DECODED_BYTES;
+
 use crate::protocol::frame::STREAM_LIMIT;
 use crate::protocol::message::{GroupMessage, MembershipMessage};
 use crate::protocol::node_message::{EncodedPeerMessage, NodeMessage};
+
+/// The limit for decoding the content of such a message. The decoder counts each integer with its
+/// full width.
+pub const MAX_DECODED_BYTES: usize = 4 * STREAM_LIMIT;
 
 const NO_NEIGHBORHOOD: NeighborhoodId = NeighborhoodId(u32::MAX);
 const NEVER_CREATED: Index = Index(u64::MAX);

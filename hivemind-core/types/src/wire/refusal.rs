@@ -1,5 +1,4 @@
-//! The outcomes and refusals that applications get from the control plane. The protocol has open
-//! enums, which convert to these.
+//! The outcome of a proposal to the control plane.
 
 use std::time::Duration;
 
@@ -30,6 +29,9 @@ pub enum Outcome {
 
 /// Why a command was refused. A refused command changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
+// The position of a variant is its number in the encoding. With `remote`, serde derives plain
+// functions, with which `codec` implements the traits.
+#[serde(remote = "Self")]
 pub enum Refusal {
     /// Another key has this name.
     #[error(
@@ -261,27 +263,18 @@ pub enum Refusal {
     /// A region needs an odd number of voters.
     #[error("a region has 1, 3, 5 or {MAX_REGION_VOTERS} voters")]
     RegionSize,
+
+    // Add variants here. The remaining one has no number.
+    /// The host is admitted only for this site.
+    #[error("this host is admitted only for the site {site}")]
+    #[serde(skip)]
+    SiteIsFixed {
+        /// The site that its join token or an operator has fixed.
+        site: SiteName,
+    },
 }
 
-/// Version 0.1.2 recognizes the refusal of a site by this text, so it never changes.
-const FIXED_SITE_REASON: &str = "this host is admitted only for the site ";
-
 impl Refusal {
-    /// The refusal of any other site, for a host whose site is fixed.
-    pub fn site_is_fixed(site: &SiteName) -> Refusal {
-        Refusal::Invalid {
-            reason: format!("{FIXED_SITE_REASON}{site}"),
-        }
-    }
-
-    /// The site, if this refusal comes from [`Refusal::site_is_fixed`].
-    pub fn fixed_site(&self) -> Option<SiteName> {
-        let Refusal::Invalid { reason } = self else {
-            return None;
-        };
-        SiteName::new(reason.strip_prefix(FIXED_SITE_REASON)?).ok()
-    }
-
     /// Whether the refusal describes a temporary condition of the leader. The leader then did not
     /// look into the log, which may contain an earlier copy of the proposal.
     pub fn is_temporary(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use hivemind_core::machine::Phase;
-use hivemind_storage::legacy::{ORIGINAL, remove_folder};
+use hivemind_storage::migrate::{ORIGINAL, remove_folder};
 
 use crate::NodeHandle;
 

@@ -1,11 +1,11 @@
 //! Starts the installed Raft groups in a cluster of version 96024b3, which had none. See
-//! [`hivemind_membership::control::legacy`].
+//! [`hivemind_membership::control::replay`].
 
 use std::collections::BTreeSet;
 
 use hivemind_membership::context::Context;
 use hivemind_membership::control::ControlPlane;
-use hivemind_membership::control::legacy::Founders;
+use hivemind_membership::control::replay::Founders;
 use hivemind_membership::storage::Identity;
 
 use crate::copies::RegionCopies;
@@ -15,8 +15,8 @@ use crate::machine::Machine;
 use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
-    pub(crate) fn legacy_groups(&mut self) -> LegacyGroups<'_> {
-        LegacyGroups {
+    pub(crate) fn founded_groups(&mut self) -> FoundedGroups<'_> {
+        FoundedGroups {
             ctx: context!(self),
             raft_seed: self.raft_seed,
             identity: self.identity.as_ref(),
@@ -29,7 +29,7 @@ impl Machine {
 }
 
 /// The installed groups, with the logs that show whether this node has ever had a part in them.
-pub(crate) struct LegacyGroups<'a> {
+pub(crate) struct FoundedGroups<'a> {
     ctx: Context<'a>,
     raft_seed: u64,
     identity: Option<&'a Identity>,
@@ -39,7 +39,7 @@ pub(crate) struct LegacyGroups<'a> {
     awaits_founders: &'a mut bool,
 }
 
-impl LegacyGroups<'_> {
+impl FoundedGroups<'_> {
     /// Whether this node comes from the old version, and has never had a part in an installed
     /// group. Its replicas must not run before the founders are known: a founder starts with a new
     /// log, and would forget its votes.

@@ -20,24 +20,23 @@ mod old_rules;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::ids::{BootNonce, Index, NodeId, ProposalId};
 use hivemind_types::keys::{self, Keys};
 use hivemind_types::wire::access::EnrollmentInfo;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LogEvent;
 
 pub use self::log::{ConversionError, convert_log};
-use super::ReplicatedState;
-use super::stored_events::StoredEvents;
+use crate::control::state::ReplicatedState;
+use crate::control::state::stored_events::StoredEvents;
 use crate::control::ControlPlane;
-use crate::protocol::control_outcome::ControlOutcome;
 
 /// The normal form remembers this many proposals. The rest of the recent outcomes is reserved for
 /// the founders.
-const MAX_PROPOSALS: usize = super::MAX_OUTCOMES - 64;
+const MAX_PROPOSALS: usize = crate::control::state::MAX_OUTCOMES - 64;
 
 // The normal form needs no other snapshot format: its facts are recent outcomes, with ids that no
 // member can have.
@@ -74,7 +73,7 @@ impl ReplicatedState {
     }
 
     /// Applies a converted command. Returns false for any other one.
-    pub(super) fn apply_converted(
+    pub(in crate::control::state) fn apply_converted(
         &mut self,
         proposal: &Proposal<ControlOperation>,
         keys: &dyn Keys,
@@ -89,7 +88,7 @@ impl ReplicatedState {
 
     /// Keeps the normal form after a change of the voters, which is the same in both versions.
     /// Returns the events to publish.
-    pub(super) fn keep_normal_form(&mut self, events: Vec<LogEvent>) -> Vec<LogEvent> {
+    pub(in crate::control::state) fn keep_normal_form(&mut self, events: Vec<LogEvent>) -> Vec<LogEvent> {
         if !self.is_converting() {
             return events;
         }
@@ -137,7 +136,7 @@ impl ReplicatedState {
             .map(|voter| mark(FOUNDER, voter.as_u64()));
         let ids = proposals.iter().copied().chain(founders).chain([END]);
         self.recent_outcomes = BoundedMap::from(
-            ids.map(|id| (id, ControlOutcome::OutcomeUnknown))
+            ids.map(|id| (id, Outcome::OutcomeUnknown))
                 .collect::<Vec<_>>(),
         );
     }
@@ -160,7 +159,6 @@ pub enum Founders {
 
 impl ControlPlane {
     /// `None` if the cluster was not converted, or some thousand commands ago.
-    #[doc(hidden)]
     pub fn founders(&self) -> Option<Founders> {
         let state = self
             .group

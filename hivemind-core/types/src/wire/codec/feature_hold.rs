@@ -7,7 +7,7 @@
 use crate::ids::Digest256;
 use crate::keys::hash;
 use crate::wire::access::{Credential, CredentialId, Label};
-use crate::wire::command::Command;
+
 use crate::wire::feature::FeatureName;
 use crate::wire::grants::Grants;
 
@@ -36,22 +36,7 @@ pub fn credential(feature: &FeatureName) -> Credential {
     }
 }
 
-/// The command that holds a feature back. The same command again changes nothing. The leader
-/// refuses it if the feature is enabled.
-#[deprecated(since = "0.1.2", note = "use `ControlOperation::HoldFeature`")]
-pub fn hold(feature: &FeatureName) -> Command {
-    Command::CreateCredential {
-        id: id(feature),
-        credential: credential(feature),
-    }
-}
 
-/// The command that releases a hold. Without a hold, it is refused with
-/// [`Refusal::NoSuchCredential`](crate::wire::command::Refusal::NoSuchCredential).
-#[deprecated(since = "0.1.2", note = "use `ControlOperation::ReleaseFeature`")]
-pub fn release(feature: &FeatureName) -> Command {
-    Command::RevokeCredential { id: id(feature) }
-}
 
 /// The feature that this credential holds back. `None` for an ordinary credential.
 pub fn held_feature(credential_id: CredentialId, credential: &Credential) -> Option<FeatureName> {

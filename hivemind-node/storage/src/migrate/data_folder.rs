@@ -20,7 +20,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
-use hivemind_core::control::legacy::{cached_addresses, convert_log};
+use hivemind_core::control::replay::{cached_addresses, convert_log};
 use hivemind_core::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, Seq};
 use hivemind_core::storage::{Identity, RaftWrite, Write};
 use hivemind_core::wire::codec;

@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::ids::{Digest256, NodeId, PublicKey};
 use hivemind_types::keys::{Keys, Purpose, Signature};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Enrollment, SignedEnrollment};
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::FeatureName;
@@ -21,7 +21,6 @@ use super::formats::{self, Command as Old};
 use super::{ReplicatedState, converted_id};
 use crate::control::state::join::validate_join;
 use crate::control::state::{DecidedEvent, Decision, features, neighborhoods};
-use crate::protocol::control_outcome::ControlOutcome;
 
 /// Converts a proposal of the old log. `keys` verifies signatures.
 pub(super) fn convert(old: Proposal<Old>, keys: &dyn Keys) -> Proposal<ControlOperation> {
@@ -142,7 +141,7 @@ pub(super) fn apply(
     }
     state
         .recent_outcomes
-        .insert(proposal.id, ControlOutcome::OutcomeUnknown);
+        .insert(proposal.id, Outcome::OutcomeUnknown);
     state.log_time = state.log_time.max(proposal.time);
     // No command of that version has an event with a detail.
     let event_of = |decided: Option<DecidedEvent>| decided.map(|decided| decided.event);
@@ -161,7 +160,7 @@ pub(super) fn apply(
                     until: state.log_time,
                 })
             })
-            .map_err(Into::into),
+            ,
         ControlOperation::Enroll(_) => state
             .decide(&proposal.command, &AlreadyVerified)
             .map(event_of),

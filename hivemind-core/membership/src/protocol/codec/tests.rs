@@ -2,17 +2,17 @@ use std::fmt::Debug;
 
 use hivemind_types::error::WireError;
 use hivemind_types::ids::{BootNonce, GroupId, NodeId, ProposalId};
-use hivemind_types::testing::{Format, Sampler};
+use hivemind_types::testing::Sampler;
 use hivemind_types::wire::codec;
-use hivemind_types::wire::command::{Command, Outcome, Refusal};
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::site::SiteName;
+
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::message::Message;
+
 use crate::fixture::cluster_state;
-use crate::protocol::control_outcome::{ControlOutcome, ControlRefusal};
+
 use crate::protocol::node_message::channel::{Request, Response};
 use crate::protocol::node_message::{EncodedPeerMessage, NodeMessage, SiteMessage};
 
@@ -30,10 +30,6 @@ fn misplaced_variants<T: Serialize + DeserializeOwned + PartialEq>() -> Vec<Stri
     misplaced.map(|(name, _)| name).collect()
 }
 
-/// Checks that an open enum begins with the variants of a released one, and that all its further
-/// variants work.
-fn assert_extends<
-    Open: Serialize + DeserializeOwned + PartialEq,
     Released: Serialize + DeserializeOwned,
 >() {
     let state = cluster_state();
@@ -51,14 +47,14 @@ fn assert_bytes<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T, 
 }
 
 #[test]
-fn each_open_enum_begins_with_the_variants_of_its_released_one() {
-    assert_extends::<NodeMessage, Message>();
-    assert_extends::<ControlOperation, Command>();
-    assert_extends::<ControlRefusal, Refusal>();
+fn each_variant_decodes_to_itself() {
+    assert_eq!(misplaced_variants::<NodeMessage>(), [""; 0]);
+    assert_eq!(misplaced_variants::<ControlOperation>(), [""; 0]);
+    assert_eq!(misplaced_variants::<Refusal>(), [""; 0]);
 }
 
 #[test]
-fn an_open_enum_grows_between_its_released_and_its_disguised_variants() {
+fn a_new_variant_belongs_before_those_without_a_number() {
     /// An enum of messages with these further variants.
     macro_rules! messages {
         ($name:ident { $($variants:tt)* }) => {
@@ -71,7 +67,7 @@ fn an_open_enum_grows_between_its_released_and_its_disguised_variants() {
     messages!(Grown { New(u8), #[serde(skip)] _Disguised });
     messages!(Misplaced { #[serde(skip)] _Disguised, New(u8) });
 
-    assert_extends::<Grown, Released>();
+    assert_eq!(misplaced_variants::<Grown>(), [""; 0]);
     assert_bytes(&Grown::New(7), &[2, 7]);
     assert_eq!(
         decode::<Released>(&[2, 7]),
@@ -124,7 +120,7 @@ fn each_disguised_message_keeps_its_released_bytes() {
     ];
     for (message, bytes) in cases {
         assert_bytes(&message, bytes);
-        assert_bytes(&Message::with_bytes_of(message).unwrap(), bytes);
+        
     }
 }
 
@@ -135,34 +131,5 @@ fn a_disguise_with_malformed_content_is_an_error_but_a_real_query_may_have_any()
     assert!(matches!(query(1), Ok(NodeMessage::Group { .. })));
 }
 
-#[test]
-fn the_refusal_of_a_site_keeps_its_released_text() {
-    let refusal = ControlRefusal::SiteIsFixed {
-        site: SiteName::new("oslo").unwrap(),
-    };
-    let bytes = b"\x02\x2cthis host is admitted only for the site oslo";
-    assert_bytes(&refusal, bytes);
-    assert_bytes(&Refusal::from(refusal), bytes);
-}
 
-#[test]
-fn the_reason_of_a_refusal_arrives_as_printable_text() {
-    assert_eq!(
-        decode(b"\x02\x03a\nb"),
-        Ok(ControlRefusal::Invalid {
-            reason: "a?b".into()
-        })
-    );
-}
 
-#[test]
-fn each_released_outcome_converts_without_a_change() {
-    for (name, released) in Sampler::new(&[]).samples::<Outcome>() {
-        let open = ControlOutcome::from(released.clone());
-        assert_bytes(&open, &codec::encode(&released));
-        if let (ControlOutcome::Refused(open), Outcome::Refused(released)) = (&open, &released) {
-            assert_eq!(open.is_temporary(), released.is_temporary(), "{name}");
-        }
-        assert_eq!(Outcome::from(open), released);
-    }
-}
