@@ -1,19 +1,18 @@
 //! The data of a region as a Raft group: streams of records that a quorum has acknowledged, and
 //! consumers that read them.
 //!
-//! The crate `hivemind-records` has the rules. [`RegionCommand`] lists all changes, and
-//! [`RegionQuery`] all queries.
+//! The crate `hivemind-records` has the rules. [`Operation`](hivemind_records::Operation) lists all changes, and
+//! [`Query`] all queries.
 
 use bytes::Bytes;
 use hivemind_membership::protocol::message::GroupOutcome;
-use hivemind_records::RegionState;
+use hivemind_records::{Query, RegionState};
 pub(crate) use hivemind_records::SNAPSHOT_VERSION;
 use hivemind_records::store::{FileBacked, ReadError};
 pub use hivemind_records::{
     Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS,
     FailedRecord, GLOBAL, HeldLease, MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM,
-    ReadStart, ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery,
-    RegionResult, RegionTopic, Revision, Run, RunAnswer, RunChanges, RunCommand, RunError,
+    ReadStart, ReaderSecret, Record,  RegionTopic, Revision, Run, RunAnswer, RunChanges, RunCommand, RunError,
     RunQuery, RunSummary, RunTable, Settlement, StreamConfig, StreamName, StreamNameError,
     StreamStatus, Subject, SubjectError, SubjectFilter, TableCopy, Target,
 };
@@ -105,7 +104,7 @@ impl ReplicatedData for Region {
     const KIND: &'static str = RegionState::KIND;
     const MAX_RESULT_BYTES: usize = RegionState::MAX_RESULT_BYTES;
 
-    type Query = RegionQuery;
+    type Query = Query;
     type Topic = RegionTopic;
     type EncodeProgress = <RegionState as ReplicatedData>::EncodeProgress;
 
@@ -157,7 +156,7 @@ impl ReplicatedData for Region {
 
     fn answer(
         &self,
-        query: &mut RegionQuery,
+        query: &mut Query,
         may_wait: bool,
         access: &Access<'_>,
     ) -> Option<Vec<u8>> {
@@ -187,7 +186,7 @@ impl ReplicatedData for Region {
 
     fn try_answer(
         &self,
-        query: &mut RegionQuery,
+        query: &mut Query,
         may_wait: bool,
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
@@ -202,11 +201,11 @@ impl ReplicatedData for Region {
         self.0.try_answer_later(query, access)
     }
 
-    fn skip_through(query: &mut RegionQuery, revision: u64) {
+    fn skip_through(query: &mut Query, revision: u64) {
         RegionState::skip_through(query, revision);
     }
 
-    fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
+    fn topics(&self, query: &Query) -> Vec<RegionTopic> {
         self.0.topics(query)
     }
 

@@ -6,6 +6,7 @@ use hivemind_membership::fixture::cluster_state;
 use hivemind_membership::protocol::frame::{self, Header};
 use hivemind_membership::protocol::message::{ClusterSnapshot, GroupOutcome};
 use hivemind_membership::storage;
+use hivemind_records::layouts::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_types::testing::{Format, Sampler};
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +15,6 @@ use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::keys::Purpose;
 use crate::node_message::{NodeFrame, NodeMessage};
-use crate::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};
 use crate::wire::host_config::{HeldConfig, HostConfig};

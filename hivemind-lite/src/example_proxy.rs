@@ -17,7 +17,7 @@ use thiserror::Error;
 use crate::example_server::ExampleServer;
 pub use crate::example_server::serve;
 use crate::output::TerminalOutput;
-use crate::roles::{AddedRoles, FolderChange, HostFile, PrivateNginx};
+use crate::roles::{AddedRoles, FolderUpdate, HostDefinition, PrivateNginx};
 
 /// Why nginx does not start.
 #[derive(Debug, Error)]
@@ -86,7 +86,7 @@ impl ExampleProxy {
     }
 
     /// Starts and ends web servers after a change of the host files.
-    pub fn update(&self, change: &FolderChange) {
+    pub fn update(&self, change: &FolderUpdate) {
         let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
         servers.retain(|(host, _), _| !change.removed.contains(host));
         for host in &change.changed {
@@ -112,10 +112,10 @@ impl ExampleProxy {
     }
 
     /// The lines for the message after the start.
-    pub fn ready_message(&self, hosts: &[HostFile]) -> String {
+    pub fn ready_message(&self, hosts: &[HostDefinition]) -> String {
         let names: Vec<&String> = hosts
             .iter()
-            .flat_map(|host| &host.http.routes)
+            .flat_map(|host| &host.http.section.routes)
             .flat_map(|route| &route.names)
             .collect();
         let port = self.address.port();
@@ -132,7 +132,7 @@ impl ExampleProxy {
 }
 
 /// The addresses of a host's services on this machine.
-fn service_addresses(host: &HostFile) -> BTreeSet<SocketAddr> {
+fn service_addresses(host: &HostDefinition) -> BTreeSet<SocketAddr> {
     let address = host
         .host
         .addresses
@@ -141,9 +141,10 @@ fn service_addresses(host: &HostFile) -> BTreeSet<SocketAddr> {
     address
         .into_iter()
         .flat_map(|ip| {
-            host.service
-                .services
+            host.services
+                .entries
                 .iter()
+                .filter(|service| !service.is_worker && service.address.is_empty())
                 .map(|service| SocketAddr::new(*ip, service.port))
         })
         .collect()

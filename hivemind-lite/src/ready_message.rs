@@ -5,8 +5,9 @@ use std::fmt::Write as _;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use crate::roles::HostFile;
+use crate::roles::HostDefinition;
 use hivemind_sections::RecordData;
+use hivemind_sections::catalog::ServiceEntry;
 
 use crate::cluster::StartupProgress;
 use crate::display::count;
@@ -19,7 +20,7 @@ pub fn ready_message(
     voters: usize,
     dns_servers: &[SocketAddr],
     http: SocketAddr,
-    hosts: &[HostFile],
+    hosts: &[HostDefinition],
     zone: &str,
     duration: Duration,
 ) -> String {
@@ -38,7 +39,7 @@ pub(crate) struct Summary<'a> {
     pub(crate) voters: usize,
     pub(crate) dns_servers: &'a [SocketAddr],
     pub(crate) http: SocketAddr,
-    pub(crate) hosts: &'a [HostFile],
+    pub(crate) hosts: &'a [HostDefinition],
     /// The time that the start took.
     pub(crate) duration: Duration,
 }
@@ -86,18 +87,14 @@ impl Summary<'_> {
 }
 
 /// The arguments of `dig` for the records of one host: the one with the most kinds of records.
-fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
-    let record_kinds = |host: &HostFile| {
+fn example_queries(hosts: &[HostDefinition], zone: &str) -> Vec<String> {
+    let record_kinds = |host: &HostDefinition| {
         let has_family = |family: fn(&IpAddr) -> bool| host.host.addresses.iter().any(family);
-        let has_tags = host
-            .service
-            .services
-            .iter()
-            .any(|service| !service.tags.is_empty());
+        let has_tags = served(host).any(|service| !service.tags.is_empty());
         let kinds = [
             has_family(IpAddr::is_ipv4),
             has_family(IpAddr::is_ipv6),
-            !host.service.services.is_empty(),
+            served(host).next().is_some(),
             has_tags,
             first_cname(host).is_some(),
             !host.dns.records.is_empty(),
@@ -111,9 +108,9 @@ fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
     let mut queries = Vec::new();
     if let Some(record_type) = host.host.addresses.first().map(address_type) {
         queries.push(format!("{}.node.{zone} {record_type}", host.name));
-        if let Some(service) = host.service.services.first() {
-            queries.push(format!("{}.service.{zone} {record_type}", service.name));
-            queries.push(format!("_{}._tcp.service.{zone} SRV", service.name));
+        if let Some(service) = served(host).next() {
+            queries.push(format!("{}.service.{zone} {record_type}", service.label()));
+            queries.push(format!("_{}._tcp.service.{zone} SRV", service.label()));
         }
     }
     if let Some(name) = first_cname(host) {
@@ -128,8 +125,14 @@ fn example_queries(hosts: &[HostFile], zone: &str) -> Vec<String> {
     queries
 }
 
+/// The instances that DNS has at the addresses of their host.
+fn served(host: &HostDefinition) -> impl Iterator<Item = &ServiceEntry> {
+    let entries = host.services.entries.iter();
+    entries.filter(|entry| !entry.is_worker && entry.address.is_empty())
+}
+
 /// The name of the first CNAME record of a host.
-fn first_cname(host: &HostFile) -> Option<&str> {
+fn first_cname(host: &HostDefinition) -> Option<&str> {
     host.dns
         .records
         .iter()
@@ -149,7 +152,7 @@ mod tests {
 
     use super::*;
 
-    fn host(file: &str, text: &str) -> HostFile {
+    fn host(file: &str, text: &str) -> HostDefinition {
         let rules = HostFileRules::new("hive.")
             .unwrap()
             .with_zone("example.org.")
@@ -157,7 +160,7 @@ mod tests {
         parse(Path::new(file), text.as_bytes(), &rules).unwrap()
     }
 
-    fn message(progress: &StartupProgress, server: &str, hosts: &[HostFile]) -> String {
+    fn message(progress: &StartupProgress, server: &str, hosts: &[HostDefinition]) -> String {
         ready_message(
             progress,
             1,
@@ -194,7 +197,7 @@ mod tests {
     }
 
     /// The `dig` commands in the message for one DNS server and these hosts.
-    fn dig_commands(server: &str, hosts: &[HostFile]) -> Vec<String> {
+    fn dig_commands(server: &str, hosts: &[HostDefinition]) -> Vec<String> {
         let message = message(&complete(), server, hosts);
         message
             .lines()

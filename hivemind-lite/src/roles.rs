@@ -13,14 +13,12 @@ pub use hivemind_dns_processor::server::{DnsBindError, Server as DnsServer, Zone
 pub use hivemind_dns_processor::zone::{
     DEFAULT_ZONE, SettingsError as ZoneSettingsError, Zone, ZoneSettings,
 };
-pub use hivemind_host::file::{
-    HostDefinition, HostFile, HostFileRules, ZoneError, parse as parse_host_file,
-};
-pub(crate) use hivemind_host::internal::role_for_supplied_host;
+pub use hivemind_host::file::{HostDefinition, HostFileRules, ZoneError, parse as parse_host_file};
+pub(crate) use hivemind_host::role_for_supplied_host;
 pub use hivemind_host::watch::WatchError;
 pub use hivemind_host::{
-    FolderChange, FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files,
-    host_of_file, role_for_one_machine,
+    FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file,
+    role_for_one_machine,
 };
 pub use hivemind_nginx::PrivateNginx;
 

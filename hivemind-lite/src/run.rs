@@ -21,7 +21,7 @@ use crate::example_proxy::{ExampleProxy, ExampleProxyError};
 use crate::output::TerminalOutput;
 use crate::ready_message::Summary;
 use crate::roles::{
-    CONSUL_PORT, FolderChange, FolderUpdate, FolderWatch, HostFile, WatchError, check_host_files,
+    CONSUL_PORT, FolderUpdate, FolderWatch, HostDefinition, WatchError, check_host_files,
 };
 use crate::stop_signals::StopSignals;
 
@@ -261,9 +261,9 @@ impl Start<'_> {
         let Start {
             cluster, options, ..
         } = *self;
-        let files: FolderChange = hosts.clone().convert();
-        let mut initial_hosts = files.changed.clone();
-        initial_hosts.sort_by(|a, b| a.name.cmp(&b.name));
+
+        let mut initial_hosts = hosts.changed.clone();
+        initial_hosts.sort_unstable_by(|a, b| a.name.cmp(&b.name));
         cluster.output().notice(&format!(
             "starting {}, {} and {}",
             display::count(usize::from(options.voters), "voter"),
@@ -282,7 +282,7 @@ impl Start<'_> {
             self.proxy
         };
         if let Some(servers) = servers {
-            servers.update(&files);
+            servers.update(&hosts);
         }
         // The initial hosts must be applied before later changes.
         cluster.start_with(hosts).await;
@@ -301,7 +301,7 @@ impl Start<'_> {
 
     /// Waits until the cluster is ready, or until a slow start makes no progress. Then prints a
     /// summary. If the cluster is not ready then, also waits for that, and says so.
-    async fn print_ready_message(&self, hosts: &[HostFile]) -> Result<(), RunError> {
+    async fn print_ready_message(&self, hosts: &[HostDefinition]) -> Result<(), RunError> {
         let Start {
             cluster,
             options,
@@ -406,7 +406,7 @@ async fn publish_changes(
 ) {
     while let Some(change) = watch.next_update().await {
         if let Some(proxy) = proxy {
-            proxy.update(&change.clone().convert());
+            proxy.update(&change);
         }
         cluster.apply_update(change).await;
     }

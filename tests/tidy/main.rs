@@ -11,7 +11,6 @@ mod imports;
 mod public_names;
 mod region_requests;
 mod released_modules;
-mod released_shapes;
 mod rust_source;
 mod supervised_tasks;
 mod text_files;

@@ -1,100 +1,13 @@
-//! The inside works on the declared requests of regions, and decides by types. Released shapes and
-//! their English stay at the edge.
+//! The product decides by the types of errors, not by their English.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
-const SHAPES: [&str; 8] = [
-    "LaterAnswer",
-    "LaterCommand",
-    "LaterQuery",
-    "RegionAnswer",
-    "RegionCommand",
-    "RegionError",
-    "RegionQuery",
-    "RegionResult",
-];
-const CALLS: [&str; 5] = [
-    "ask_later(",
-    "propose_later(",
-    "propose_encoded(",
-    "later::encode(",
-    "later::decode_result(",
-];
-
-/// The files outside the modules `released` that define or implement a released signature with one
-/// of them.
-const SIGNATURES: [&str; 5] = [
-    "hivemind-core/records/src/region/replication.rs",
-    "hivemind-core/src/regions.rs",
-    "hivemind-node/client/src/error.rs",
-    "hivemind-node/client/src/role_api.rs",
-    "hivemind-node/runtime/src/api_node.rs",
-];
-
-/// The crate `types` is below the regions, and has a `LaterCommand` of the control plane.
+/// The codec of regions reads the fixed texts that stand for two refusals.
 fn is_inside(file: &File) -> bool {
-    let is_product = ["hivemind-", "roles/"]
-        .iter()
-        .any(|folder| file.path.starts_with(folder));
-    let is_exempt = file
-        .path
-        .split(['/', '.'])
-        .any(|part| matches!(part, "released" | "tests"));
+    let is_product = ["hivemind-", "roles/"].iter().any(|folder| file.path.starts_with(folder));
+    let is_exempt = file.path.split(['/', '.']).any(|part| matches!(part, "codec" | "released" | "tests"));
     is_product && !is_exempt && !file.path.starts_with("hivemind-core/types/")
-}
-
-/// Blanks each `pub use`, because a crate must go on exporting the released types.
-fn without_exports(code: &str) -> String {
-    let mut is_export = false;
-    let mut kept = Vec::new();
-    for line in code.lines() {
-        is_export |= line.starts_with("pub use ");
-        kept.push(if is_export { "" } else { line });
-        is_export &= !line.ends_with(';');
-    }
-    kept.join("\n")
-}
-
-fn released_requests(files: &[File]) -> Vec<Finding> {
-    let uses_one = |line: &str| {
-        SHAPES
-            .iter()
-            .any(|shape| rust_source::has_word(line, shape))
-            || CALLS.iter().any(|call| line.contains(call))
-    };
-    let checked = files.iter().filter(|file| {
-        file.is_rust() && is_inside(file) && !SIGNATURES.contains(&file.path.as_str())
-    });
-    let advice = "use a declared request; see docs/internals/region-requests.md";
-    checked
-        .flat_map(|file| {
-            file.lines(
-                &without_exports(&rust_source::production_code(file)),
-                advice,
-                uses_one,
-            )
-        })
-        .collect()
-}
-
-#[test]
-fn only_the_edge_uses_the_released_shapes_of_requests_to_regions() {
-    assert_rule_detects(
-        released_requests,
-        &[
-            ("roles/a/src/b.rs", "pub use a::B;\nuse a::RegionError;\n"),
-            ("hivemind-node/src/b.rs", "node.ask_later(query);\n"),
-        ],
-        &[
-            ("hivemind-node/src/released/b.rs", "use a::RegionError;\n"),
-            (
-                "hivemind-node/src/lib.rs",
-                "pub use a::{\n    RegionError,\n};\n",
-            ),
-        ],
-    );
-    assert_no_findings(released_requests);
 }
 
 /// The names under which errors have their English.
@@ -159,7 +72,7 @@ fn no_decision_searches_the_text_of_an_error() {
         ],
         &[
             (
-                "hivemind-node/src/released.rs",
+                "hivemind-core/src/codec.rs",
                 "reason.contains(\"salvage\");\n",
             ),
             ("roles/a/src/b.rs", "key.contains('/');\n"),

@@ -36,9 +36,10 @@ use anyhow::{Context, Result, bail, ensure};
 use hivemind_benches::measurement_output::{print_readings, print_times};
 use hivemind_benches::process_usage;
 use hivemind_benches::voters::start_voters;
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     ClientError, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
-    RegionClient, RegionCommand, Settlement, StreamConfig, StreamName, Subject,
+    RegionClient, Settlement, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::{JoinToken, Node, NodeName};
 use hivemind_test_support::daemon_host::{Host, Programs};
@@ -348,7 +349,7 @@ async fn join_hosts(what: &str, hosts: &[Host]) -> Result<()> {
 async fn create_log(client: &RegionClient, name: &str) -> Result<StreamName> {
     let stream = StreamName::new(name)?;
     client
-        .change(&RegionCommand::ConfigureStream {
+        .propose(requests::ConfigureStream {
             stream: stream.clone(),
             config: StreamConfig::log(None),
             is_new: true,
@@ -381,10 +382,9 @@ impl Operation {
             Operation::PutOnce => {
                 let records = vec![NewRecord::new(Subject::new(&key())?, BODY.to_vec().into())];
                 client
-                    .change(&RegionCommand::Write {
+                    .propose(requests::Write {
                         stream: StreamName::new("kv")?,
-                        records,
-                        author: "".into(),
+                        records: records.into(), author: "".into(),
                         batch: None,
                     })
                     .await?;
@@ -469,7 +469,7 @@ async fn consume(hosts: &[Host], client: &RegionClient) -> Result<()> {
     let config = ConsumerConfig::default();
     let start = Some(ReadStart::Oldest);
     client
-        .change(&RegionCommand::ConfigureConsumer {
+        .propose(requests::ConfigureConsumer {
             stream: stream.clone(),
             consumer: consumer.clone(),
             config,

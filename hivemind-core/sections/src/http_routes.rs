@@ -1,5 +1,4 @@
-//! The section `http` with the options for which the released [`HttpRoute`](crate::HttpRoute) has
-//! no fields.
+//! The section `http` with all options of its routes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,25 +7,21 @@ use serde::{Deserialize, Serialize};
 use crate::route_content::{RouteContent, RouteExtension};
 use crate::{HttpSection, Section, SectionError};
 
-/// The routes of a host with all their options. A proxy with version 0.1.1 reads only the routes,
-/// and uses the instances of all sites.
+/// The routes of a host with all their options.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct HttpRoutes {
-    /// The routes with the options that 0.1.1 has.
+    /// The routes with their names, paths and targets.
     #[serde(flatten)]
     pub section: HttpSection,
     /// The positions of the routes whose requests go to the [nearest](crate::catalog::nearest)
     /// instances.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub near: BTreeSet<usize>,
-    /// The options of the routes that have some, by position. A proxy with version 0.1.2 ignores
-    /// them.
+    /// The options of the routes that have some, by position.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<usize, RouteOptions>,
-    /// The includes and redirects, by position. A proxy with version 0.1.4 responds to these routes
-    /// with 503.
-    #[doc(hidden)]
+    /// The includes and redirects, by position.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub extensions: BTreeMap<usize, RouteExtension>,
 }
@@ -94,8 +89,24 @@ impl HttpRoutes {
         }
     }
 
+    /// Appends the route at `index` in `other`, with its options.
+    pub fn push_from(&mut self, other: &HttpRoutes, index: usize) {
+        let position = self.section.routes.len();
+        self.section
+            .routes
+            .push(other.section.routes[index].clone());
+        if other.near.contains(&index) {
+            self.near.insert(position);
+        }
+        if let Some(options) = other.options.get(&index) {
+            self.options.insert(position, *options);
+        }
+        if let Some(extension) = other.extensions.get(&index) {
+            self.extensions.insert(position, extension.clone());
+        }
+    }
+
     /// What each route does, in the order of the host file.
-    #[doc(hidden)]
     pub fn contents(&self) -> impl Iterator<Item = RouteContent<'_>> {
         let routes = self.section.routes.iter().enumerate();
         routes.map(|(position, route)| {

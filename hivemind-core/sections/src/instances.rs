@@ -176,19 +176,19 @@ impl ServiceInstances {
         served.sort();
         served
     }
-}
 
-/// Whether an instance of the service with this label is known to work.
-pub fn has_passing_instance(instances: &ServiceInstances, service: &str) -> bool {
-    let hosts = instances.services.get(service).into_iter();
-    let mut on_hosts = hosts.flat_map(OrdMap::values).flat_map(|all| all.iter());
-    on_hosts.any(|(health_rank, instance)| health_rank.passes() && instance.service == service)
-}
+    /// Whether an instance of the service with this label is known to work.
+    pub fn has_passing_instance(&self, service: &str) -> bool {
+        let hosts = self.services.get(service).into_iter();
+        let mut on_hosts = hosts.flat_map(OrdMap::values).flat_map(|all| all.iter());
+        on_hosts.any(|(health_rank, instance)| health_rank.passes() && instance.service == service)
+    }
 
-/// The services with an instance that clients must not get, because of a drain or of
-/// `when_all_fail`. A service can occur twice.
-pub fn withheld_services(instances: &ServiceInstances) -> impl Iterator<Item = &String> {
-    instances.withheld.values().flat_map(|names| names.iter())
+    /// The services with an instance that clients must not get, because of a drain or of
+    /// `when_all_fail`. A service can occur twice.
+    pub fn withheld_services(&self) -> impl Iterator<Item = &String> {
+        self.withheld.values().flat_map(|names| names.iter())
+    }
 }
 
 /// The instances with an address that clients may get, and the services that the host

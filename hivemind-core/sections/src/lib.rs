@@ -17,19 +17,16 @@
 
 mod automatic_certificates;
 pub mod catalog;
+mod codec;
 mod dns_handle;
 pub mod dns_names;
-mod encoding;
 mod http_routes;
 mod instances;
-#[doc(hidden)]
-pub mod internal;
 pub mod limits;
 mod proxy_handle;
 mod publishers;
 mod readable_routes;
 mod record_text;
-mod released;
 mod route_content;
 mod route_guard;
 mod route_history;
@@ -50,16 +47,39 @@ use hivemind_types::wire::member_info::MemberInfo;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub use automatic_certificates::{
+    AUTOMATIC_CERTIFICATE, AutomaticCertificate, AutomaticCertificates, CertificateDemand,
+    IssuedCertificate, PrivateKey, is_known_staging_ca, why_not_ordered,
+};
+pub use catalog::choice::{HealthRank, Tally};
+pub use catalog::datacenters::{CONSUL_ROLE, Datacenter, Datacenters};
+pub use catalog::probe_plan::{PlannedHost, ProbePlan, ProbePlanner};
+pub use catalog::probe_schedule::{PortProbe, ProbeSchedule};
+pub use catalog::registry_host::{keep_own_node, own_node};
+pub use catalog::remote_services::{RemoteServices, used_part};
+pub use catalog::silent_host::{ON_EPHEMERAL_HOST, SilentHost, is_on_loopback};
 pub use catalog::{
     CheckState, Readiness, Registration, ServiceRequestError, ServiceSelector,
     ServiceSelectorError, name_of_address,
 };
+pub use codec::decode_instance;
+pub use dns_handle::DnsHandle;
+pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 pub use http_routes::{HttpRoutes, RouteOptions};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;
+pub use proxy_handle::{
+    GuardState, MissingRecords, ProxyHandle, RouteState, RouteVerdict, is_server_name_of,
+};
 pub use publishers::{PublisherRuleError, PublisherRules};
-pub use released::{CheckDefinition, Instance, InstanceList, RegisteredHost, RegisteredService};
+pub use readable_routes::readable_routes;
+pub use route_content::{RouteContent, RouteExtension, describe_target};
+pub use route_guard::{ConfigVersion, Guard};
+pub use route_history::{
+    FormerRoute, HostRecords, Moment, NameHistory, RouteHistory, RouteUse, UseRecord,
+};
 pub use service_registry::{ResponseFuture, ServiceRegistry};
+pub use services_size::ServicesSize;
 pub use shown_url::ShownUrl;
 pub use url::Url;
 

@@ -42,7 +42,7 @@ pub trait ProxyHandle: Send + Sync {
     /// The includes and certificates that the proxy keeps in force.
     fn guard_states(&self) -> Vec<GuardState>;
 
-    /// Ends a guard that no route has any more. `key` is as in [`Guard::key`](crate::internal::Guard::key).
+    /// Ends a guard that no route has any more. `key` is as in [`Guard::key`](crate::Guard::key).
     fn release_guard(&self, key: String);
 
     /// Waits for the next installation, and returns the records that hosts lack after it. Only one
@@ -69,7 +69,7 @@ pub struct RouteState {
     pub server_name: String,
     /// The path, without escapes.
     pub path: String,
-    /// See [`RouteContent::digest`](crate::internal::RouteContent::digest).
+    /// See [`RouteContent::digest`](crate::RouteContent::digest).
     pub digest: String,
     /// Why the proxy does not serve the route. `None` if it does.
     pub left_out: Option<String>,
@@ -107,7 +107,7 @@ pub struct RouteVerdict {
     pub server_name: String,
     /// The path, as it is written.
     pub path: String,
-    /// The name of the service. Without one, the [target](crate::internal::RouteContent::target).
+    /// The name of the service. Without one, the [target](crate::RouteContent::target).
     pub service: String,
     /// Why the service gets no requests by this route. `None` if it gets them.
     pub left_out: Option<String>,

@@ -1,7 +1,7 @@
 //! The record that a route protects requests. It outlives the hosts that publish the route.
 //!
 //! Proxies write these records, keep them on disk, and give copies to other hosts of the server name,
-//! which publish them in their [history](crate::internal::RouteHistory). So a new proxy learns them
+//! which publish them in their [history](crate::RouteHistory). So a new proxy learns them
 //! too. Of two records with one [key](Guard::key), the [newer](Guard::is_newer_than) one wins
 //! everywhere.
 

@@ -54,7 +54,6 @@ impl ServiceRegistry {
     /// Publishes the deferred registrations, so that a client can read its own. If there were any,
     /// `until_visible` gets the version of the config. Other readers skip this only when that has
     /// ended.
-    #[doc(hidden)]
     pub async fn publish_deferred<F: Future>(&self, until_visible: impl FnOnce(Seq) -> F) {
         let deferred = self.deferred.load(Ordering::SeqCst);
         if self.published.load(Ordering::SeqCst) >= deferred {

@@ -19,7 +19,7 @@ pub struct ServicesSize {
 }
 
 impl ServicesSize {
-    /// What one caller can use up, and 0.1.2 accepts. A part of the section stays free, because
+    /// What one caller can use up. A part of the section stays free, because
     /// statuses change without a request.
     pub const LIMIT: Self = ServicesSize {
         instances: MAX_INSTANCES,

@@ -13,7 +13,7 @@ use super::*;
 use crate::groups::{Access, ReplicatedData as _};
 use crate::ids::{ClusterId, NodeName};
 use crate::keys::Keys as _;
-use crate::regions::{Region, RegionError, RegionResult, RunCommand, RunError};
+use crate::regions::{Region,  RunCommand, RunError};
 use crate::settings::Settings;
 use crate::time::Timestamp;
 use crate::wire::codec;
@@ -299,8 +299,8 @@ fn a_host_tells_a_restored_cluster_whether_it_has_started_a_command() {
 struct TestRegion(Region, Timestamp);
 
 impl TestRegion {
-    fn apply(&mut self, command: Operation) -> RegionResult {
-        codec::decode::<RegionResult, 4096>(&self.0.apply(&encode_operation(&command), self.1))
+    fn apply(&mut self, command: Operation) -> Result<hivemind_records::Reply, hivemind_records::Refusal> {
+hivemind_records::wire::decode_result(&self.0.apply(&encode_operation(&command), self.1))
             .unwrap()
     }
 
@@ -319,10 +319,10 @@ impl TestRegion {
             author: "ops".into(),
             credential: None,
         };
-        let RegionResult::Written { first, .. } = self.apply(Operation::Runs { command }) else {
+        let Ok(hivemind_records::Reply::Written(written)) = self.apply(Operation::Runs { command }) else {
             panic!("refused")
         };
-        RunId(first.0)
+        RunId(written.first.0)
     }
 
     fn report(&mut self, id: RunId, host: &str, state: TargetState) {
@@ -479,7 +479,7 @@ fn only_the_cluster_writes_the_records_about_runs() {
     );
     assert_eq!(
         region.apply(command),
-        RegionResult::Refused(RegionError::Run(RunError::ReservedStream))
+        Err(hivemind_records::Refusal::Run(RunError::ReservedStream))
     );
 }
 
@@ -569,7 +569,7 @@ fn a_description_of_a_host_has_a_size_limit() {
             description,
         },
     });
-    assert_eq!(result, RegionResult::Refused(RunError::TooLong.into()));
+    assert_eq!(result, Err(RunError::TooLong.into()));
 }
 
 fn rollout() -> RunSpec {

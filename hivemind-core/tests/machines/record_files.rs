@@ -9,7 +9,7 @@ use hivemind_core::machine::{MachineInput, Reply, files_named_by};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, Region, RegionQuery, Revision, StreamName, Subject,
+    DEFAULT_TABLE, GLOBAL, NewRecord, Region,  Revision, StreamName, Subject,
 };
 use hivemind_core::storage::{FileId, FileReader, Files as _};
 use hivemind_records::internal::{Operation, wire};
@@ -324,8 +324,8 @@ fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
     }));
     let region = net.machine("v1").group_data::<Region>(GLOBAL).unwrap();
     let is_readable = |revision: &u64| {
-        // The trait `ReplicatedData` is released, so it takes a query in the released shape.
-        let mut query = RegionQuery::Exact {
+        
+        let mut query = hivemind_records::Query::Exact {
             stream: StreamName::new("kv").unwrap(),
             revisions: vec![Revision(*revision)],
         };

@@ -28,7 +28,6 @@ mod ship_interest;
 pub mod size_text;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
-pub mod text_file;
 pub mod time;
 mod turn_plan;
 pub mod view;

@@ -46,6 +46,12 @@ impl Write for EscapingWriter<'_, '_> {
     }
 }
 
+/// Whether a character looks like a plain space, or like nothing at all.
+pub fn is_invisible(c: char) -> bool {
+    let has_no_width = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
+    has_no_width || (c.is_whitespace() && !c.is_ascii())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

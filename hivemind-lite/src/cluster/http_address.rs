@@ -5,10 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 
+use hivemind_api::Anonymous;
 use hivemind_runtime::NodeHandle;
-use hivemind_server::{
-    Anonymous, HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes,
-};
+use hivemind_server::{HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes};
 use hivemind_services::web_hooks::WebHookDeliveries;
 
 use super::supervisor_messages::SupervisorError;

@@ -34,7 +34,7 @@ use crate::args::{DNS_PREFIX, VOTER_PREFIX};
 use crate::cli_folder::CliFolder;
 use crate::display::{NodeOverview, NodeState, NodeType, Overview, RecentEvents};
 use crate::output::TerminalOutput;
-use crate::roles::{FolderChange, FolderUpdate, host_of_file};
+use crate::roles::{FolderUpdate, host_of_file};
 pub(crate) use shared_resources::Extras;
 use shared_resources::SharedResources;
 pub(crate) use sites::SITES;
@@ -114,12 +114,7 @@ impl Cluster {
     /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until
     /// the cluster has accepted new or removed members. Changes take effect in the order of the
     /// calls.
-    pub async fn apply_change(self: &Arc<Self>, change: FolderChange) {
-        self.apply_update(change.convert()).await;
-    }
-
-    /// Like [`apply_change`](Self::apply_change), with all options of services.
-    pub(crate) async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
+    pub async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
         self.start_hosts_with_invalid_files(&change).await;
         self.report_file_errors(&change);
         // The corrected content of a file replaces what the host published before. If the file was

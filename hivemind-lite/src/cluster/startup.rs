@@ -20,7 +20,7 @@ use crate::args::{RunOptions, dns_name, voter_name};
 use crate::data_folder::{DataFolder, DataFolderError};
 use crate::display::NodeType;
 use crate::output::TerminalOutput;
-use crate::roles::{DnsBindError, DnsServer, FolderChange, FolderUpdate, Zone};
+use crate::roles::{DnsBindError, DnsServer, FolderUpdate, Zone};
 
 /// Why a cluster cannot be prepared. No node runs then.
 #[derive(Debug, Error)]
@@ -142,12 +142,7 @@ impl Cluster {
     /// Starts all nodes, including those of `hosts`. Prints an error for each node that cannot
     /// start. Does not wait until they are members; [`wait_until_ready`](Self::wait_until_ready)
     /// does.
-    pub async fn start_all(self: &Arc<Self>, hosts: FolderChange) {
-        self.start_with(hosts.convert()).await;
-    }
-
-    /// Like [`start_all`](Self::start_all), with all options of services.
-    pub(crate) async fn start_with(self: &Arc<Self>, hosts: FolderUpdate) {
+    pub async fn start_with(self: &Arc<Self>, hosts: FolderUpdate) {
         // The first voter starts before the others, which join the cluster through it.
         let is_first = |supervisor: &SupervisorHandle| supervisor.definition.name == voter_name(1);
         let (first, others): (Vec<SupervisorHandle>, Vec<SupervisorHandle>) =

@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_api::Anonymous;
 use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::NodeId;
 use hivemind_core::machine::HaltReason;
@@ -13,7 +14,7 @@ use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};
-use hivemind_server::{Anonymous, HttpListener, HttpServer, HttpSettings, web_hook_settings};
+use hivemind_server::{HttpListener, HttpServer, HttpSettings, web_hook_settings};
 use hivemind_services::acme::AcmeTask;
 use hivemind_services::syslog::{SourceAddress, Syslog, SyslogSource, SyslogTable};
 use hivemind_services::web_hooks::WebHookTask;

@@ -137,7 +137,7 @@ fn explain(words: &[&str], error: &clap::Error) -> String {
     let known = names();
     let all = all_names();
     if !known.iter().any(|name| name == command) {
-        if let Some(tip) = hivemind_cli::internal::tip_for(words) {
+        if let Some(tip) = hivemind_cli::tip_for(words) {
             return format!("unknown command `{command}`; {tip}");
         }
         let beginning = known

@@ -13,26 +13,19 @@ pub mod text_table;
 mod time_text;
 
 pub use anonymous::Anonymous;
+pub use consul_switch::{
+    CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner,
+};
+pub use hivemind_records::SNAPSHOT_VERSION;
+pub use lock_name::{LockName, LockNameError};
+pub use lock_turn::LockTurn;
+pub use model::integer::decode_body;
 pub use time_text::rfc3339;
 
-#[doc(hidden)]
-pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to applications, and can
-    //! change in any release.
-
-    pub use crate::consul_switch::{
-        CONSUL_INDEX_PATH, ConsulHost, ConsulHosts, ConsulSwitch, KeysAtSwitch, PortOwner,
-    };
-    pub use crate::lock_name::{LockName, LockNameError};
-    pub use crate::lock_turn::LockTurn;
-    pub use crate::model::integer::decode_body;
-
-    /// A response with a backup has this header for each host that did not send a missing region.
-    pub const BACKUP_FAILURE: &str = "hivemind-backup-failure";
-    /// A request for a backup has this header with the [`SNAPSHOT_VERSION`] of its client.
-    pub const SNAPSHOT_FORMAT: &str = "hivemind-snapshot-format";
-    pub use hivemind_records::SNAPSHOT_VERSION;
-}
+/// A response with a backup has this header for each host that did not send a missing region.
+pub const BACKUP_FAILURE: &str = "hivemind-backup-failure";
+/// A request for a backup has this header with the [`SNAPSHOT_VERSION`] of its client.
+pub const SNAPSHOT_FORMAT: &str = "hivemind-snapshot-format";
 
 /// The default port of the HTTP API.
 pub const DEFAULT_HTTP_PORT: u16 = 6553;

@@ -9,5 +9,6 @@ pub mod process;
 pub mod supervisor;
 #[cfg(feature = "template")]
 pub mod template;
+pub mod text_file;
 #[cfg(feature = "toml")]
 pub mod toml_reader;

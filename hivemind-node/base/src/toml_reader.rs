@@ -1,12 +1,80 @@
-//! Finds the positions, the unknown keys and the suggestions for errors in host files and in
-//! `node.toml`.
+//! Collects the errors in host files and in `node.toml`, with their positions and suggestions.
 
 use std::path::Path;
 
 use hivemind_sections::spelling::closest_match;
-use hivemind_types::text_file::lookalike_advice;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+
+use crate::text_file::lookalike_advice;
+
+/// The maximum number of errors that are reported for one file.
+pub const MAX_ERRORS: usize = 20;
+
+/// An error in a file.
+#[derive(Debug)]
+pub struct KeyError<Problem> {
+    /// A byte offset or a line, as the reader of the file chooses.
+    pub position: usize,
+    /// The path of the key. Empty if the error is not about a key.
+    pub key: String,
+    /// What is wrong.
+    pub problem: Problem,
+}
+
+/// The errors found so far in one file, so that one pass reports all of them.
+#[derive(Debug)]
+pub struct ErrorList<Problem>(Vec<KeyError<Problem>>);
+
+impl<Problem> Default for ErrorList<Problem> {
+    fn default() -> Self {
+        ErrorList(Vec::new())
+    }
+}
+
+impl<Problem> ErrorList<Problem> {
+    /// Adds an error. Errors at the same position keep their order.
+    pub fn add(&mut self, position: usize, key: impl Into<String>, problem: Problem) {
+        self.0.push(KeyError {
+            position,
+            key: key.into(),
+            problem,
+        });
+    }
+
+    /// The number of errors.
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// Whether the file is valid so far.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The first [`MAX_ERRORS`] by position, and the number of the others.
+    pub fn into_first(mut self) -> (Vec<KeyError<Problem>>, usize) {
+        self.0.sort_by_key(|error| error.position);
+        let omitted = self.0.len().saturating_sub(MAX_ERRORS);
+        self.0.truncate(MAX_ERRORS);
+        (self.0, omitted)
+    }
+}
+
+/// Parses as much as possible of a text. Also returns the byte offset and the message of the first
+/// syntax error. Later ones often only follow from it.
+pub fn parse(text: &str) -> (DeTable<'_>, Option<(usize, String)>) {
+    let (table, errors) = DeTable::parse_recoverable(text);
+    let offset = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
+    let first = errors
+        .iter()
+        .min_by_key(|error| offset(error))
+        .map(|error| {
+            let offset = offset(error);
+            (offset, syntax_message(text, offset, error.message()))
+        });
+    (table.into_inner(), first)
+}
 
 /// A key of a table, with its value.
 #[derive(Debug)]
@@ -67,7 +135,7 @@ pub fn line_and_column(text: &str, offset: usize) -> (usize, usize) {
 
 /// The message for a syntax error at a byte offset in `text`. It names a character in that line
 /// that only looks like a plain one.
-pub fn syntax_message(text: &str, offset: usize, message: &str) -> String {
+fn syntax_message(text: &str, offset: usize, message: &str) -> String {
     let line = text
         .split('\n')
         .nth(line_and_column(text, offset).0 - 1)

@@ -145,7 +145,7 @@ fn lookalike_tip(error: &Error, arguments: &[OsString]) -> Option<String> {
     }
     arguments
         .iter()
-        .find_map(|argument| hivemind_core::text_file::lookalike_advice(argument.to_str()?))
+        .find_map(|argument| hivemind_base::text_file::lookalike_advice(argument.to_str()?))
 }
 
 /// Unlike `ssh`, `run` takes its command after `--`, and starts no shell.

@@ -36,6 +36,7 @@ use self::cluster::monitoring::{events, history, problems, status};
 use self::cluster::raft_groups::voters::VotersSubcommand;
 use self::cluster::raft_groups::{leaders, voters};
 use self::cluster::{ca, features, members, sites, timing};
+pub use self::command_tips::tip_for;
 use self::connection::client::ApiClient;
 use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
 use self::error::CliError;
@@ -50,14 +51,6 @@ use self::terminal::printer::{self, Printer};
 pub mod lite {
     pub use crate::connection::lite::{SIGNING_KEY_FILE, VARIABLE, is_private, user_folder};
     pub use hivemind_daemon::settings_file::SOCKET_FILE;
-}
-
-#[doc(hidden)]
-pub mod internal {
-    //! What only other crates of the workspace need. It is not offered to applications, and can
-    //! change in any release.
-
-    pub use crate::command_tips::tip_for;
 }
 
 /// The exit status after Ctrl-C.

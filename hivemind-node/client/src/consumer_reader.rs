@@ -401,7 +401,7 @@ pub async fn is_fetch_useful(reader: &ConsumerReader, wait: Duration) -> Result<
         query.step = Some(retry.key().first_step(kind));
         return match client.read(query, Consistency::Latest).await {
             Err(ClientError::Unavailable) => Err(ClientError::Unavailable),
-            // The fetch needs no feature, and has the better reason for a refusal.
+            // The fetch has the better reason for a refusal.
             answer => Ok(answer.unwrap_or(true)),
         };
     }

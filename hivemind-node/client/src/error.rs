@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 use hivemind_records::access::AccessError;
-use hivemind_records::internal::{FileRefusal, Refusal, released};
-use hivemind_records::{RegionError, RunError, StreamNameError, SubjectError};
+use hivemind_records::internal::{FileRefusal, Refusal};
+use hivemind_records::{ RunError, StreamNameError, SubjectError};
 use thiserror::Error;
 
 /// Why a request to a region failed. [`ClientError::kind`] and [`ClientError::may_have_changed`]
@@ -16,7 +16,7 @@ use thiserror::Error;
 pub enum ClientError {
     /// The region refused the request, and nothing was changed.
     #[error(transparent)]
-    Refused(#[from] RegionError),
+    Refused(#[from] Refusal),
     /// The name of a stream or consumer is invalid.
     #[error(transparent)]
     Name(#[from] StreamNameError),
@@ -150,7 +150,7 @@ pub enum ClientError {
     #[error("{reason}")]
     #[non_exhaustive]
     StepFailed {
-        /// The key of the step. Empty if a node of version 0.1.1 has responded.
+        /// The key of the step. 
         key: String,
         /// Which step has failed, and why.
         reason: String,
@@ -197,7 +197,7 @@ impl ClientError {
     /// ```
     pub fn kind(&self) -> ApiErrorKind {
         match self {
-            ClientError::Refused(refused) => kind_of(&refused.clone().into()),
+            ClientError::Refused(refused) => kind_of(refused),
             ClientError::Name(_) | ClientError::Subject(_) => ApiErrorKind::BadRequest,
             ClientError::Full { .. } | ClientError::NoDiskSpace | ClientError::Unsupported => {
                 ApiErrorKind::Conflict
@@ -267,7 +267,36 @@ impl ClientError {
         }))
     }
 
-    /// Whether the request needs records that no voter can read. The caller is not at fault, and it
+    /// Why the region has refused the request. `None` if the error is not a
+/// [`ClientError::Refused`].
+pub fn refusal(&self) -> Option<&Refusal> {
+match self {
+ClientError::Refused(refusal) => Some(refusal),
+_ => None,
+}
+}
+
+/// Whether it is [`Refusal::NoSuchStream`].
+pub fn is_missing_stream(&self) -> bool {
+matches!(self.refusal(), Some(Refusal::NoSuchStream { .. }))
+}
+
+/// Whether it is [`Refusal::NoSuchConsumer`].
+pub fn is_missing_consumer(&self) -> bool {
+matches!(self.refusal(), Some(Refusal::NoSuchConsumer { .. }))
+}
+
+/// Whether it is [`Refusal::Conflict`].
+pub fn is_conflict(&self) -> bool {
+matches!(self.refusal(), Some(Refusal::Conflict { .. }))
+}
+
+/// See [`Refusal::is_denial`].
+pub fn is_denial(&self) -> bool {
+self.refusal().is_some_and(Refusal::is_denial)
+}
+
+/// Whether the request needs records that no voter can read. The caller is not at fault, and it
     /// can succeed after their salvage.
     pub fn is_about_lost_records(&self) -> bool {
         match self {
@@ -306,47 +335,3 @@ fn kind_of(refusal: &Refusal) -> ApiErrorKind {
     }
 }
 
-impl From<Refusal> for ClientError {
-    fn from(refusal: Refusal) -> Self {
-        match released::to_error(refusal) {
-            Ok(error) => ClientError::Refused(error),
-            Err(newer) => ClientError::rejected(kind_of(&newer), newer.to_string()),
-        }
-    }
-}
-
-/// Tells why a region has refused a request. [`ClientError::Refused`] has only the released shape
-/// of that.
-pub trait Refused {
-    /// `None` if the error is not a [`ClientError::Refused`].
-    fn refusal(&self) -> Option<Refusal>;
-
-    /// Whether it is [`Refusal::NoSuchStream`].
-    fn is_missing_stream(&self) -> bool {
-        matches!(self.refusal(), Some(Refusal::NoSuchStream { .. }))
-    }
-
-    /// Whether it is [`Refusal::NoSuchConsumer`].
-    fn is_missing_consumer(&self) -> bool {
-        matches!(self.refusal(), Some(Refusal::NoSuchConsumer { .. }))
-    }
-
-    /// Whether it is [`Refusal::Conflict`].
-    fn is_conflict(&self) -> bool {
-        matches!(self.refusal(), Some(Refusal::Conflict { .. }))
-    }
-
-    /// See [`Refusal::is_denial`].
-    fn is_denial(&self) -> bool {
-        self.refusal().is_some_and(|refusal| refusal.is_denial())
-    }
-}
-
-impl Refused for ClientError {
-    fn refusal(&self) -> Option<Refusal> {
-        let ClientError::Refused(error) = self else {
-            return None;
-        };
-        Some(error.clone().into())
-    }
-}

@@ -3,9 +3,6 @@
 //!
 //! Create an [`HttpClient`] from [`HttpSettings`]. [`HttpClient::region`] returns a
 //! [`RegionClient`], which has all operations. They fail with a [`ClientError`].
-//!
-//! The CLI and the node use this crate too. Inside a node, requests go through [`NodeAccess`]. An
-//! [`Endpoint`] has the connections to one node, and [`routes`] the paths.
 
 mod chunks;
 mod consumer_reader;
@@ -17,13 +14,13 @@ mod lock;
 mod node_access;
 mod own_instances;
 mod queue;
-mod released;
+
 mod renewals;
 mod request;
 mod retry;
 mod retry_policy;
 mod role_api;
-pub mod routes;
+mod routes;
 mod sending;
 mod services;
 mod session;
@@ -42,15 +39,11 @@ use std::time::Duration;
 use bytes::Bytes;
 #[doc(inline)]
 pub use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use hivemind_records::internal::{Query, Refusal, requests};
-pub use hivemind_records::later;
+use hivemind_records::internal::{Query, requests};
 #[doc(inline)]
-pub use hivemind_records::{
-    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, NewRecord, ReadStart,
-    ReaderSecret, Record, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult,
-    Revision, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject,
-    SubjectError, SubjectFilter, later::SessionId,
-};
+pub use hivemind_records::access::AccessError;
+#[doc(inline)]
+pub use hivemind_records::{Delivery, FileRefusal, LostRecords, NewRecord, Prohibition, ReadStart, Record, Refusal, Revision, RunError, SessionId, Settlement, StreamConfig, StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
 #[doc(inline)]
 pub use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::PresentedSecret;
@@ -59,32 +52,21 @@ pub use self::consumer_reader::ConsumerReader;
 pub use self::error::ClientError;
 use self::error::Refused as _;
 pub use self::keys::KeyValue;
-pub use self::keys::key_client::KeyClient;
-pub use self::keys::key_pages::{KeyPages, RecordSelection};
+use self::keys::key_client::KeyClient;
 pub use self::keys::stale_reads::MaybeStale;
 pub use self::keys::transaction::Transaction;
 pub use self::lock::{Leadership, Lock, LockRequest};
-pub use self::node_access::{BoxFuture, NodeSide};
-pub use self::released::{Answered, Changed, NodeAccess};
+use self::node_access::NodeAccess;
 pub use self::renewals::Lost;
-pub use self::request::{ApiRequest, duration_parameter, percent_encoded};
-pub use self::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
+use self::retry::Retry;
 use self::retry_policy::RetryPolicy;
-pub use self::role_api::{ApiCall, ApiNode, RoleApi};
+use self::role_api::ApiNode;
 use self::sending::Requests as _;
 pub use self::services::{Instance, Registration};
 pub use self::session::{Session, SessionRequest};
-pub use self::shared_reads::{ReadKey, SharedAnswer, SharedReads};
-pub use self::transport::endpoint::{
-    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
-};
 pub use self::transport::http_client::{HttpClient, HttpSettings, HttpSettingsError};
-pub use self::transport::server_address::{
-    AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
-};
-pub use self::transport::socket_owner::daemon_user_and_group;
-pub use self::watcher::cursor::WatchCursor;
-pub use self::watcher::{RecordWatcher, TableWatcher};
+pub use self::transport::server_address::AddressError;
+pub use self::watcher::RecordWatcher;
 pub use self::worker::{Job, retry_delay};
 use crate::unique_id::unique_id;
 
@@ -229,7 +211,7 @@ impl RegionClient {
 
     fn node(&self) -> Result<&dyn ApiNode, ClientError> {
         match &self.access {
-            Access::Node(node) => node.api_node().ok_or(ClientError::NeedsNode),
+            Access::Node(node) => Ok(node.api_node()),
             Access::Http(_) => Err(ClientError::NeedsNode),
         }
     }
@@ -288,22 +270,8 @@ impl RegionClient {
         }
     }
 
-    /// For the server of a node: the same client for one request that may be a retry. None of its
-    /// commands has an effect twice.
-    #[must_use]
-    pub fn with_retry(self, retry: Option<Arc<Retry>>) -> Self {
-        RegionClient { retry, ..self }
-    }
 
-    /// See [`RegionClient::with_retry`].
-    pub fn retry(&self) -> Option<&Retry> {
-        self.retry.as_deref()
-    }
 
-    /// Whether the last command had its effect in an earlier attempt of the request.
-    pub fn was_repeated(&self) -> bool {
-        self.retry().is_some_and(Retry::was_repeated)
-    }
 
     /// Writes records: all of them or none.
     ///

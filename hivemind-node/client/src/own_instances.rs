@@ -7,7 +7,6 @@ use hivemind_records::{Record, Subject};
 use hivemind_sections::catalog::is_site_local;
 use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::view::View;
-use hivemind_types::wire::feature::V0_1_3;
 
 use crate::lock::table::registry;
 use crate::sending::Requests as _;
@@ -25,9 +24,7 @@ pub fn mark_if_private(entry: &mut Entry, view: &View) {
     else {
         return;
     };
-    // Older nodes would show the field to their clients.
-    if !view.cluster_state.has_feature(V0_1_3)
-        || host.addresses.is_empty()
+    if host.addresses.is_empty()
         || !host.addresses.iter().copied().all(is_site_local)
     {
         return;

@@ -4,8 +4,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use hivemind_records::internal::wire;
-use hivemind_types::view::View;
-use hivemind_types::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS};
 use http::request::Parts;
 use http::{HeaderMap, header};
 use thiserror::Error;
@@ -40,16 +38,9 @@ pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, IdempotencyK
     key.map(Some).ok_or(IdempotencyKeyError)
 }
 
-/// Whether regions have the rules of `records-3`, or will in a moment. These build on two other
-/// features.
-pub(crate) fn has_records_3(view: &View) -> bool {
-    [RECORDS_3, SESSIONS, RECORDS_2]
-        .into_iter()
-        .all(|feature| view.cluster_state.has_feature(feature))
-}
 
 /// Makes each command of a request a step that the region applies only once. See
-/// [`RegionClient::with_retry`](crate::RegionClient::with_retry).
+/// [`NodeSide::with_retry`](crate::internal::NodeSide::with_retry).
 #[derive(Debug)]
 pub struct Retry {
     key: RequestKey,
@@ -76,18 +67,14 @@ impl Progress {
 }
 
 impl Retry {
-    /// Whether the cluster has the features that it needs.
-    pub fn is_possible(view: &View) -> bool {
-        has_records_3(view)
-    }
 
-    /// `None` without a key, or if the cluster lacks the feature. The same key with another `user`,
+    /// `None` without a key. The same key with another `user`,
     /// path, condition or body is another request.
     ///
     /// # Errors
     /// [`IdempotencyKeyError`].
     pub fn of(
-        view: &View,
+        
         sender: Sender,
         user: &str,
         head: &Parts,
@@ -96,9 +83,6 @@ impl Retry {
         let Some(key) = idempotency_key(&head.headers)? else {
             return Ok(None);
         };
-        if !has_records_3(view) {
-            return Ok(None);
-        }
         let mut parts = Vec::with_capacity(USUAL_PARTS);
         parts.extend([user, key, head.method.as_str(), head.uri.path()].map(str::as_bytes));
         // The secret of a credential changes with a rotation.

@@ -17,9 +17,8 @@ use hivemind_types::wire::site::HostDatacenter;
 use http::request::Parts;
 use http::{Response, StatusCode};
 
-use crate::later::{LaterAnswer, LaterQuery};
-use crate::sending::Link;
-use crate::{BoxFuture, ClientError, Consistency, RegionClient};
+
+use crate::{BoxFuture, RegionClient};
 
 /// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The
 /// limits of the server apply, and its rules for TLS, `Host` and `Origin`. The role checks
@@ -28,15 +27,12 @@ pub trait RoleApi: Send + Sync {
     /// The addresses to listen on, and the name of their setting.
     fn addresses(&self) -> (&[SocketAddr], &'static str);
 
-    /// The datacenter of Consul in its settings. It is not offered to applications.
-    #[doc(hidden)]
+    /// The datacenter of Consul in its settings. 
     fn datacenter(&self) -> Option<HostDatacenter> {
         None
     }
 
-    /// Whether the addresses belong to Consul's agent until the operator switches. It is not
-    /// offered to applications.
-    #[doc(hidden)]
+    /// Whether the addresses belong to Consul's agent until the operator switches. 
     fn has_standby(&self) -> bool {
         false
     }
@@ -121,35 +117,4 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
     /// A client of a region, with the permissions of the node.
     fn region(&self, name: &str) -> RegionClient;
 
-    /// How the nodes of this workspace take requests. It is not offered to applications.
-    #[doc(hidden)]
-    fn region_link(&self) -> Option<&dyn Link> {
-        None
     }
-
-    /// Proposes a command to a region, and returns its encoded result.
-    fn propose_encoded<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: Vec<u8>,
-    ) -> BoxFuture<'a, Result<Bytes, ClientError>>;
-
-    /// Like [`ApiNode::propose_encoded`], but retries the command for some time while its outcome
-    /// is unknown. It is applied at most once.
-    #[doc(alias = "propose_with_retries")]
-    fn propose_patiently<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: Vec<u8>,
-    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
-        self.propose_encoded(client, command)
-    }
-
-    /// Sends a query to a region.
-    fn ask_later<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        query: &'a LaterQuery,
-        consistency: Consistency,
-    ) -> BoxFuture<'a, Result<LaterAnswer, ClientError>>;
-}

@@ -13,7 +13,7 @@ use hivemind_types::time::Timestamp;
 use hivemind_types::wire::region::RegionName;
 
 use crate::error::Refused as _;
-use crate::{Access, ApiNode, BoxFuture, ClientError, Consistency, Records, RegionClient};
+use crate::{Access, BoxFuture, ClientError, Consistency, Records, RegionClient};
 
 /// A reply, and its age.
 #[derive(Debug)]
@@ -70,26 +70,6 @@ pub trait Link: Sync {
     }
 }
 
-/// Checks that the cluster has the features of a request. An older voter would take it for a
-/// violation of the protocol.
-///
-/// # Errors
-/// [`ClientError::Unsupported`] if one is missing, and [`ClientError::Unavailable`] until the node
-/// is a member.
-pub fn require_features(node: &dyn ApiNode, features: &[&str]) -> Result<(), ClientError> {
-    if features.is_empty() {
-        return Ok(());
-    }
-    let view = node.view().ok_or(ClientError::Unavailable)?;
-    if features
-        .iter()
-        .all(|feature| view.cluster_state.has_feature(feature))
-    {
-        Ok(())
-    } else {
-        Err(ClientError::Unsupported)
-    }
-}
 
 /// Sends declared requests.
 pub trait Requests {
@@ -112,7 +92,6 @@ pub trait Requests {
         let (client, link) = self.sender();
         let query: Query = request.into();
         Pending {
-            features: query.features(),
             reply: send_query(client, link, query, consistency),
             typed: |found| R::typed_reply(found.reply).ok_or(ClientError::Unsupported),
         }
@@ -122,7 +101,6 @@ pub trait Requests {
     fn page(&self, query: &Query, consistency: Consistency) -> Pending<'_, Records> {
         let (client, link) = self.sender();
         Pending {
-            features: query.features(),
             reply: send_query(client, link, query.clone(), consistency),
             typed: dated_page,
         }
@@ -132,7 +110,7 @@ pub trait Requests {
 impl Requests for RegionClient {
     fn sender(&self) -> (&RegionClient, &dyn Link) {
         match &self.access {
-            Access::Node(node) => (self, node.region_link().unwrap_or(node)),
+            Access::Node(node) => (self, &**node),
             Access::Http(http) => (self, http),
         }
     }
@@ -155,7 +133,6 @@ type ReplyFuture<'a> = BoxFuture<'a, Result<DatedReply, ClientError>>;
 /// The future of a request with a reply of the type `T`.
 #[must_use = "the request is sent only if this is awaited"]
 pub struct Pending<'a, T> {
-    features: &'static [&'static str],
     reply: ReplyFuture<'a>,
     typed: fn(DatedReply) -> Result<T, ClientError>,
 }
@@ -169,7 +146,6 @@ impl<'a, T> Pending<'a, T> {
     ) -> Self {
         let operation: Operation = request.into();
         Pending {
-            features: operation.features(),
             reply: send_operation(client, link, operation, retries_unknown),
             // The region has not refused the operation, so the error must not say that nothing was
             // changed.
@@ -177,10 +153,6 @@ impl<'a, T> Pending<'a, T> {
         }
     }
 
-    /// The features that the cluster needs for the request.
-    pub fn features(&self) -> &'static [&'static str] {
-        self.features
-    }
 }
 
 impl<T> Future for Pending<'_, T> {
@@ -212,7 +184,7 @@ fn dated_page(DatedReply { reply, stale_since }: DatedReply) -> Result<Records, 
 }
 
 #[inline(never)]
-pub(crate) fn send_operation<'a>(
+fn send_operation<'a>(
     client: &'a RegionClient,
     link: &'a dyn Link,
     operation: Operation,
@@ -254,7 +226,7 @@ pub(crate) fn send_operation<'a>(
 
 /// Follows a search until it has a match or ends.
 #[inline(never)]
-pub(crate) fn send_query<'a>(
+fn send_query<'a>(
     client: &'a RegionClient,
     link: &'a dyn Link,
     mut query: Query,

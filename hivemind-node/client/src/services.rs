@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use hivemind_api::PREFER_COMPLETE;
-use hivemind_api::model::{ApiErrorKind, ListedInstance, ServicePage};
+use hivemind_api::model::{ApiErrorKind, ListedInstance, Services};
 use hivemind_api::registry::{Endpoint, Entry, EntryPath};
 use hivemind_sections::catalog::names;
 use hivemind_sections::{Section as _, ServiceInstances, ServiceSection};
@@ -157,38 +157,24 @@ fn incomplete() -> ClientError {
 }
 
 async fn instances_over_http(http: &HttpClient, label: &str) -> Result<Vec<Instance>, ClientError> {
-    match read_pages(http, label, || routes::services().with("service", label)).await {
-        // Nodes before 0.1.4 do not know the parameter.
-        Err(error) if error.kind() == ApiErrorKind::BadRequest => {
-            read_pages(http, label, routes::services).await
-        }
-        instances => instances,
-    }
-}
-
-async fn read_pages(
-    http: &HttpClient,
-    label: &str,
-    route: impl Fn() -> routes::Route,
-) -> Result<Vec<Instance>, ClientError> {
     // The list is sorted by a text that begins like this.
     let start = format!("{label}/");
     let mut next = Some(start.clone());
     let mut instances = Vec::new();
     while let Some(after) = next.filter(|after| after.starts_with(&start)) {
-        let request = route().with("after", after).get();
+        let request = routes::services().with("service", label).with("after", after).get();
         let request = request.header(
             HeaderName::from_static(PREFER_COMPLETE.0),
             HeaderValue::from_static(PREFER_COMPLETE.1),
         );
-        let page: ServicePage<ListedInstance> = http.call(&request).await?;
+        let page: Services = http.call(&request).await?;
         if !page.complete {
             return Err(incomplete());
         }
         instances.extend(
             page.services
                 .iter()
-                .filter(|listed| listed.detail.instance.name == label)
+                .filter(|listed| listed.name == label)
                 .filter_map(served),
         );
         next = page.next;
@@ -197,20 +183,14 @@ async fn read_pages(
 }
 
 fn served(listed: &ListedInstance) -> Option<Instance> {
-    let instance = &listed.detail.instance;
-    if !instance.served || instance.port == 0 {
+    if !listed.served || listed.port == 0 {
         return None;
     }
-    let identity = listed.detail.identity.as_ref();
     Some(Instance {
-        address: instance.address?,
-        weight: instance.weight,
-        tags: identity
-            .map_or(&instance.tags, |identity| &identity.all_tags)
-            .clone(),
-        meta: identity
-            .map(|identity| identity.meta.clone())
-            .unwrap_or_default(),
+        address: listed.address?,
+        weight: listed.weight,
+        tags: listed.all_tags.clone(),
+        meta: listed.meta.clone(),
         site: listed.site.clone(),
     })
 }

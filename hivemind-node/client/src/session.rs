@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{ApiErrorKind, SessionBody, SessionInfo};
 
-use crate::later::{self, SessionId};
+use crate::SessionId;
 use crate::renewals::{DEFAULT_TTL, Lease, Lost, Renewals, check_ttl, now};
 use crate::transport::http_client::parse;
 use crate::unique_id::unique_id;
@@ -82,12 +82,12 @@ impl SessionRequest {
             )?;
             return created.id.parse().map_err(|_| ClientError::Unsupported);
         }
-        let session = later::Session {
+        let session = hivemind_records::Session {
             name: settings.name.clone(),
             lifetime_ms: Some(milliseconds(*ttl)),
             lock_delay_ms: settings.lock_delay_ms,
             deletes_keys: settings.delete_keys,
-            ..later::Session::default()
+            ..hivemind_records::Session::default()
         };
         Ok(client
             .key_client()?

@@ -1,11 +1,9 @@
 //! Waits in a wait queue at a voter, which wakes one waiter for each record or free lock.
 
 use hivemind_records::internal::{Ticket, Wanted, requests};
-use hivemind_types::wire::feature::V0_1_3;
 use hivemind_types::wire::region::RegionName;
 use tokio::runtime::Handle;
 
-use crate::retry::has_records_3;
 use crate::sending::Requests as _;
 use crate::unique_id::unique_id;
 use crate::{ClientError, Consistency, RegionClient};
@@ -24,9 +22,7 @@ pub fn has_wait_queues(client: &RegionClient) -> bool {
         found.is_some_and(|(_, region)| state.ship_of_region(region).is_some())
     };
     // A position ashore would use the link of an idle ship, and its turn would hold up the others.
-    state.has_feature(V0_1_3)
-        && has_records_3(&view)
-        && (!state.is_aboard(view.node) || is_region_aboard())
+    !state.is_aboard(view.node) || is_region_aboard()
 }
 
 /// A position in a wait queue. If this is dropped before its turn, the position is given up.

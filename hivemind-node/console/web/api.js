@@ -59,9 +59,6 @@ export async function send(path, options) {
   });
   if (response.ok) return response;
   const problem = await response.json().catch(() => ({}));
-  // The node may have passed the request to a voter with 0.1.1, which does not know this parameter.
-  const withoutDown = path.replace(/\?down=true&?/, "?");
-  if (response.status === 400 && withoutDown !== path) return send(withoutDown, options);
   throw new ApiError(response.status, problem.detail ?? `The node has answered with the status ${response.status}.`);
 }
 

@@ -24,7 +24,7 @@ impl Contacts {
     /// Resolves the DNS names among the seeds.
     pub async fn resolve(token: JoinToken, seeds: &[Seed]) -> Self {
         let mut results = resolve_concurrently(seeds).join_all().await;
-        results.sort_by_key(|(index, _)| *index);
+        results.sort_unstable_by_key(|(index, _)| *index);
         let mut addresses = Vec::new();
         let mut unresolved = Vec::new();
         for (index, result) in results {

@@ -8,8 +8,7 @@ mod backup_timer;
 mod data_folder_check;
 mod ephemeral;
 mod error;
-#[doc(hidden)]
-pub mod internal;
+
 pub mod joining;
 mod log;
 mod machine_shutdown;
@@ -43,10 +42,13 @@ use tokio::time::{sleep, timeout};
 pub use args::{Args, VERSION};
 pub use error::{DaemonError, ExitStatus};
 pub use log::LogHandle;
+pub use mistaken_files::mistaken_files;
 pub use roles::ROLES;
 pub use sd_notify::ServiceNotifier;
+pub use settings_file::interfaces::lasting_addresses;
 use signals::{SignalRequest, Signals, StopSignal};
 pub use site_notices::UnknownSite;
+pub use unused_host_files::unused_host_files;
 
 use crate::settings_file::{EffectiveSettings, HttpTable, NodeSettings};
 use crate::settings_reload::RunningSettings;

@@ -28,7 +28,7 @@ pub fn mistaken_files(directory: &Path) -> Vec<String> {
             )
         })
         .collect();
-    warnings.sort();
+    warnings.sort_unstable();
     warnings
 }
 

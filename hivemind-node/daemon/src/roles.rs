@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use hivemind_core::role::{InstalledRole, RoleDescriptor, RoleSettings, RoleSpec, SettingValue};
-use hivemind_dns_processor::internal::create_beside_consul;
+use hivemind_dns_processor::create_beside_consul;
 pub use hivemind_host::file::REGISTERED_SERVICES_FILE;
 pub(crate) use hivemind_host::file_content::is_host_file;
 pub use hivemind_host::{
@@ -17,8 +17,7 @@ pub use hivemind_nginx::{
     serve_requests as serve_nginx_requests,
 };
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{CONSUL_ROLE, DnsHandle, ProxyHandle};
+use hivemind_sections::{CONSUL_ROLE, DnsHandle, ProxyHandle, PublisherRules};
 
 /// All roles that the settings file can enable, in the order of the file.
 pub const ROLES: &[RoleDescriptor] = &[
@@ -79,7 +78,7 @@ pub(crate) fn create(roles: &BTreeMap<String, RoleSettings>) -> Vec<InstalledRol
                 settings,
                 roles
                     .get(CONSUL_ROLE)
-                    .and_then(hivemind_consul_api::internal::standby_dns_port),
+                    .and_then(hivemind_consul_api::standby_dns_port),
             ),
             _ => (RoleDescriptor::find(ROLES, name)
                 .expect("the settings contain only known roles")
@@ -98,7 +97,7 @@ pub(super) async fn set_publishers(node: &NodeHandle, role: &str, rules: Publish
                 return false;
             };
             (server.set_publishers)(rules);
-            hivemind_runtime::internal::update_roles(node).await;
+            node.update_roles().await;
         }
         PROXY_ROLE => {
             let Some(proxy) = node.role_handle::<Box<dyn ProxyHandle>>() else {

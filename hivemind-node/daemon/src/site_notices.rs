@@ -9,7 +9,6 @@ use std::future::pending;
 use hivemind_core::view::View;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::Node;
-use hivemind_runtime::internal::stored_member;
 use hivemind_sections::spelling::closest_match;
 
 /// The number of sites that a message names.
@@ -72,7 +71,7 @@ impl fmt::Display for UnknownSite<'_> {
 /// Logs the notices about this host, whose settings have the site `wanted`.
 pub(crate) async fn log(node: &Node, wanted: Option<SiteName>) -> Infallible {
     let wanted = wanted.as_ref().map(SiteName::as_str);
-    let former = stored_member(node).map_or(wanted, |member| member.site());
+    let former = node.stored_member().map_or(wanted, |member| member.site());
     if let Some(view) = node
         .wait_for_view(|view| {
             view.member(view.node)

@@ -3,10 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use hivemind_client::internal::Link;
-use hivemind_client::later::{LaterAnswer, LaterQuery};
-use hivemind_client::{ApiNode, BoxFuture, ClientError, Consistency, RegionClient};
+use hivemind_client::{ApiNode, BoxFuture, RegionClient};
 use hivemind_sections::ServiceRegistry;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
@@ -18,7 +15,6 @@ use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
 
 use crate::NodeHandle;
-use crate::handle::{ask_later, propose_encoded};
 
 /// A new session waits this long for the report of a reboot.
 const BOOT_REPORT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -107,32 +103,4 @@ impl ApiNode for NodeHandle {
         self.region(name)
     }
 
-    fn region_link(&self) -> Option<&dyn Link> {
-        Some(self)
     }
-
-    fn propose_encoded<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: Vec<u8>,
-    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
-        Box::pin(propose_encoded(self, client, command, false))
-    }
-
-    fn propose_patiently<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: Vec<u8>,
-    ) -> BoxFuture<'a, Result<Bytes, ClientError>> {
-        Box::pin(propose_encoded(self, client, command, true))
-    }
-
-    fn ask_later<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        query: &'a LaterQuery,
-        consistency: Consistency,
-    ) -> BoxFuture<'a, Result<LaterAnswer, ClientError>> {
-        Box::pin(ask_later(self, client, query, consistency))
-    }
-}

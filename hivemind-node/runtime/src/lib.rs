@@ -57,7 +57,6 @@ use hivemind_core::context::Report;
 use hivemind_core::internal::BackupMessage;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::view::View;
-use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::Transport;
 use tokio::sync::{broadcast, mpsc, watch};
 
@@ -77,12 +76,29 @@ use crate::rpc::tunnel::Tunnels;
 use crate::runs::local_files::RunFiles;
 use crate::table_copies::TableCopies;
 
+pub use announcements::Announcements;
+pub use backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
+pub use backup::one_region::{
+        RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
+    };
+pub use backup::sealed_text::MIN_PASSPHRASE;
+pub use backup::stream::backup_failures;
+pub use driver::ProtocolRuntime;
+pub use pipeline::max_chunk_size;
+pub use route_uses::release_guard;
+pub use rpc::error::RpcError;
+pub use rpc::member_checks::find_working_member;
+pub use rpc::tunnel::try_open_tunnel;
+pub use runs::rollout::forbid_reboots;
+pub use runs::upload::Upload;
+pub use runtime_shutdown::shut_down_promptly;
+pub use hivemind_storage::internal::{DiskBudget, DiskUse};
 pub use backup::cluster::{NodeBackupError, StartBackupError};
 pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
 pub use event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
 pub use feed::{Feed, FeedItem};
 pub use handle::{
-    NodePublishError, ReadError, RegionCopy, ask_later, propose_later, until_offline,
+    NodePublishError, ReadError, RegionCopy, until_offline,
 };
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest,
@@ -142,49 +158,3 @@ pub struct NodeHandle {
     regions_knowing_boot: watch::Sender<BTreeSet<String>>,
 }
 
-/// What only other crates of hivemind need. It is not offered to applications, and may change with
-/// any version.
-#[doc(hidden)]
-pub mod internal {
-    pub use crate::announcements::Announcements;
-    pub use crate::backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
-    pub use crate::backup::one_region::{
-        RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
-    };
-    pub use crate::backup::sealed_text::MIN_PASSPHRASE;
-    pub use crate::backup::stream::backup_failures;
-    pub use crate::driver::ProtocolRuntime;
-    pub use crate::pipeline::max_chunk_size;
-    pub use crate::route_uses::release_guard;
-    pub use crate::rpc::error::RpcError;
-    pub use crate::rpc::member_checks::find_working_member;
-    pub use crate::rpc::tunnel::try_open_tunnel;
-    pub use crate::runs::rollout::forbid_reboots;
-    pub use crate::runs::upload::Upload;
-    pub use crate::runtime_shutdown::shut_down_promptly;
-    pub use hivemind_storage::internal::{DiskBudget, DiskUse};
-
-    /// The member that a node was at the end of its last run. Its first view may be newer.
-    pub fn stored_member(
-        node: &crate::Node,
-    ) -> Option<&hivemind_core::wire::member_info::MemberInfo> {
-        node.stored_member.as_ref()
-    }
-
-    /// The budget that each writer to the data directory of a node must ask.
-    pub fn disk_budget(node: &crate::NodeHandle) -> DiskBudget {
-        node.disk_budget.clone()
-    }
-
-    /// The data directory of a node. `None` if it keeps everything in memory.
-    pub fn data_folder(node: &crate::NodeHandle) -> Option<std::path::PathBuf> {
-        node.disk_budget.folder()
-    }
-
-    /// Lets the roles of a node compute their desired states again, after a change of their
-    /// settings.
-    pub async fn update_roles(node: &crate::NodeHandle) {
-        node.send_input(hivemind_core::machine::MachineInput::RoleSettingsChanged)
-            .await;
-    }
-}

@@ -11,7 +11,7 @@ use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
-use hivemind_sections::internal::{
+use hivemind_sections::{
     PortProbe, PortProbes, PortState, ProbePlanner, ProbeSchedule, is_on_loopback,
 };
 use tokio::net::TcpSocket;

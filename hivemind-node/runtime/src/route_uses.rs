@@ -1,5 +1,5 @@
 //! Tells hosts which of their HTTP routes this node's proxy uses, and which guards their server names
-//! have. They record that in the [history](hivemind_sections::internal::RouteHistory) of their routes, where each proxy finds it.
+//! have. They record that in the [history](hivemind_sections::RouteHistory) of their routes, where each proxy finds it.
 //!
 //! Nothing is acknowledged. The proxy keeps listing a record as missing until the host's config has
 //! it.
@@ -12,7 +12,7 @@ use hivemind_base::supervisor::Backoff;
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::internal::{HostRecords, MissingRecords, ProxyHandle};
+use hivemind_sections::{HostRecords, MissingRecords, ProxyHandle};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 

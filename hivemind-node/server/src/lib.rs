@@ -39,9 +39,3 @@ pub use routes::document;
 pub use server::{HttpBindError, HttpListener, HttpServer, web_hook_settings};
 pub use settings::{HttpLimits, HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 pub use tls::browser_certificate::{CertificateFiles, tls_for_browsers};
-
-// Version 0.1.1 has exported these from here.
-pub use hivemind_api::origin::is_same_origin;
-pub use hivemind_api::{Anonymous, rfc3339};
-pub use hivemind_base::net::{accepts_remote_clients, listen, listen_early};
-pub use hivemind_services::region_copies::region_plans;

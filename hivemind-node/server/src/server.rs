@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use hivemind_base::net::internal::is_redundant_fallback;
-use hivemind_base::net::{accepts_remote_clients, listen, listen_early};
+use hivemind_base::net::{accepts_remote_clients, is_redundant_fallback, listen, listen_early};
 use hivemind_base::supervisor::{TaskOwner as _, TaskTracker};
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;

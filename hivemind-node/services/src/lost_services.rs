@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_api::model::{ServiceInstance, ServiceStatus};
+use hivemind_api::model::{ListedInstance, ServiceStatus};
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::internal::{ProblemList, ProblemSeverity, ProblemSubject, Symptom, host_list};
 use hivemind_core::problem::ProblemKind;
@@ -12,7 +12,7 @@ use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
-use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
+use hivemind_sections::{HostProbes, PortProbes, PortState};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::catalog::{Catalog, SharedCatalog};
@@ -119,7 +119,7 @@ fn suspects(catalog: &Catalog) -> BTreeMap<String, Suspect> {
         let drained_by_runs = catalog
             .of_service(&name)
             .filter(|listed| listed.drained_by_run.is_some())
-            .map(|listed| listed.detail.instance.host.clone())
+            .map(|listed| listed.host.clone())
             .collect();
         let suspect = Suspect {
             health,
@@ -160,9 +160,9 @@ fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
         .cluster_state
         .hosts()
         .filter(|host| host.is_drained && has_stopped(host.node));
-    let describe = |ServiceInstance {
+    let describe = |ListedInstance {
                         name, host, tags, ..
-                    }: &ServiceInstance| {
+                    }: &ListedInstance| {
         let is_served =
             |tag: &&String| healthy_instances(catalog, name).any(|other| other.tags.contains(tag));
         let lost = match healthy_instances(catalog, name).next() {
@@ -182,18 +182,15 @@ fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
     };
     stopped
         .flat_map(|host| catalog.on_host(host.node))
-        .filter_map(|listed| describe(&listed.detail.instance))
+        .filter_map(describe)
         .collect()
 }
 
 fn healthy_instances<'a>(
     catalog: &'a Catalog,
     service: &str,
-) -> impl Iterator<Item = &'a ServiceInstance> {
-    let instances = catalog
-        .of_service(service)
-        .map(|listed| &listed.detail.instance);
-    instances.filter(|instance| {
+) -> impl Iterator<Item = &'a ListedInstance> {
+    catalog.of_service(service).filter(|instance| {
         matches!(
             instance.status,
             ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
@@ -206,14 +203,13 @@ fn down_hosts(catalog: &Catalog, view: &View, service: &str) -> Vec<ProblemSubje
     let state = &view.cluster_state;
     let mut hosts = BTreeSet::new();
     for listed in catalog.of_service(service) {
-        let instance = &listed.detail.instance;
-        if instance.status == ServiceStatus::Unknown {
-            let host = NodeName::new(&instance.host)
+        if listed.status == ServiceStatus::Unknown {
+            let host = NodeName::new(&listed.host)
                 .ok()
                 .and_then(|name| state.host_by_name(&name));
             let is_at_sea =
                 host.is_some_and(|host| host.is_aboard() && state.is_cut_off(host.node));
-            hosts.insert((is_at_sea, &instance.host));
+            hosts.insert((is_at_sea, &listed.host));
         }
     }
     hosts

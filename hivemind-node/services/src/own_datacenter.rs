@@ -4,10 +4,9 @@ use std::time::Duration;
 
 use hivemind_core::view::View;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::site::HostDatacenter;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::CONSUL_ROLE;
+use hivemind_sections::CONSUL_ROLE;
 use tokio::time::sleep;
 
 /// The time between two proposals.
@@ -36,7 +35,7 @@ fn is_due(view: &View, datacenter: &HostDatacenter) -> bool {
     else {
         return false;
     };
-    if !state.has_feature(V0_1_3) || !state.is_full() || view.condition.degraded {
+    if !state.is_full() || view.condition.degraded {
         return false;
     }
     // A cluster without sites is one datacenter, and needs no event for each host.

@@ -66,8 +66,7 @@ fn settings() -> Vec<Setting> {
 }
 
 fn is_standby(settings: &RoleSettings) -> Result<bool, SettingError> {
-    // An application may build the settings of version 0.1.2 without their defaults.
-    Ok(settings.contains("standby") && settings.get("standby", |value| value.boolean())?)
+    settings.get("standby", |value| value.boolean())
 }
 
 fn dns_port(settings: &RoleSettings) -> Result<u16, SettingError> {

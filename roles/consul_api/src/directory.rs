@@ -8,8 +8,9 @@ use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, CheckState, HostServices, OutsideNode, ServiceEntry, Viewpoint,
     is_absent,
 };
-use hivemind_sections::internal::{CONSUL_ROLE, Datacenters};
-use hivemind_sections::{Health, HealthStatus, HostSection, Section as _};
+use hivemind_sections::{
+    CONSUL_ROLE, Datacenters, Health, HealthStatus, HostSection, Section as _,
+};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_sections::catalog::ServiceEntry;
-use hivemind_sections::internal::own_node;
+use hivemind_sections::own_node;
 use imbl::ordmap::DiffItem;
 
 use crate::api::objects;

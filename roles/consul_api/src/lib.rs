@@ -17,13 +17,5 @@ mod indexes;
 #[cfg(feature = "io")]
 pub use api::{Route, routes};
 #[cfg(feature = "io")]
-pub use descriptor::{DEFAULT_PORT, ROLE, role_at};
+pub use descriptor::{DEFAULT_PORT, ROLE, role_at, standby_dns_port};
 pub use directory::{ConsulApi, Directory};
-
-/// What only other crates of hivemind need. It is not offered to applications, and may change with
-/// any version.
-#[doc(hidden)]
-#[cfg(feature = "io")]
-pub mod internal {
-    pub use crate::descriptor::standby_dns_port;
-}

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use hivemind_sections::internal::DnsHandle;
+use hivemind_sections::DnsHandle;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor,
     RoleHandle, RoleSettings, Setting, SettingError, SettingValue,

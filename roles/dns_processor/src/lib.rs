@@ -13,12 +13,4 @@ pub mod server;
 pub mod zone;
 
 #[cfg(feature = "io")]
-pub use descriptor::{ROLE, listen_addresses};
-
-/// What only other crates of hivemind need. It is not offered to applications, and may change with
-/// any version.
-#[doc(hidden)]
-#[cfg(feature = "io")]
-pub mod internal {
-    pub use crate::descriptor::create_beside_consul;
-}
+pub use descriptor::{ROLE, create_beside_consul, listen_addresses};

@@ -6,8 +6,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use hivemind_sections::catalog::{CatalogHost, HostServices, RegistryHost, Viewpoint};
-use hivemind_sections::internal::{Datacenters, PortProbes};
-use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
+use hivemind_sections::{Datacenters, DnsSection, HostSection, PortProbes, Readiness, Section};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::role::{Role, RoleSpec};
 use hivemind_types::view::{View, ViewChanges};

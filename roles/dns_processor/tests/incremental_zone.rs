@@ -6,9 +6,9 @@ use std::sync::Arc;
 use domain::base::iana::Rtype;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{NameServer, PublishedHost, Zone};
+use hivemind_sections::catalog::{RegistryHost, ServiceEntry};
 use hivemind_sections::{
-    DnsRecord, DnsSection, Readiness, RecordData, RegisteredHost, RegisteredService, Registration,
-    Section as _, Service,
+    DnsRecord, DnsSection, Readiness, RecordData, Registration, Section as _, Service,
 };
 use hivemind_types::ids::{NodeId, PublicKey, Seq};
 use hivemind_types::keys::Signature;
@@ -520,9 +520,10 @@ impl TestView {
             entry: "srv/web/x".to_owned(),
             author: "ci".to_owned(),
         };
-        let service = |service: &Service| RegisteredService {
-            service: service.clone(),
-            registration: registration.clone(),
+        let service = |service: &Service| {
+            let mut entry = ServiceEntry::from(service.clone());
+            entry.registration = Some(registration.clone());
+            entry
         };
         let services: Vec<_> = host.services.iter().map(service).collect();
         if services.is_empty() {
@@ -534,13 +535,9 @@ impl TestView {
             .then(|| [198, 51, 100, id.counter() as u8].into());
         self.view.registered.insert(
             id,
-            RegisteredHost {
-                address,
-                revision: self.seq,
-                services,
-            }
-            .encode()
-            .into(),
+            RegistryHost::new(address, self.seq, services)
+                .encode()
+                .into(),
         );
     }
 

@@ -9,10 +9,9 @@ use domain::base::iana::Rtype;
 use hivemind_dns_processor::role::DnsProcessor;
 use hivemind_dns_processor::zone::{Zone, ZoneSettings};
 use hivemind_sections::catalog::{CheckSpec, CheckState, HostServices, RegistryHost, ServiceEntry};
-use hivemind_sections::internal::{HostProbes, PortProbes, PortState, ProbePlanner};
 use hivemind_sections::{
-    DnsSection, Health, HealthStatus, HostSection, HttpSection, IntoSections as _, Section as _,
-    ServiceInstances, WhenAllFail,
+    DnsSection, Health, HealthStatus, HostProbes, HostSection, HttpSection, IntoSections as _,
+    PortProbes, PortState, ProbePlanner, Section as _, ServiceInstances, WhenAllFail,
 };
 use hivemind_types::ids::Seq;
 use hivemind_types::keys::Signature;

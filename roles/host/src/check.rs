@@ -7,7 +7,7 @@ use std::{fmt, fs, io};
 use hivemind_sections::dns_names;
 use hivemind_types::ids::NodeName;
 
-use crate::file::{FileProblem, HostFile, HostFileError, HostFileRules, declared_name};
+use crate::file::{FileProblem, HostDefinition, HostFileError, HostFileRules, declared_name};
 use crate::file_content::{FileContent, is_host_file};
 use crate::host_set::HostSet;
 use crate::merged_files::MergedHost;
@@ -21,7 +21,7 @@ pub struct CheckResult {
     /// All errors, by file and line.
     pub errors: Vec<HostFileError>,
     /// The host that the files describe together, if they are valid.
-    pub host: Option<HostFile>,
+    pub host: Option<HostDefinition>,
 }
 
 impl CheckResult {

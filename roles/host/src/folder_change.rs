@@ -5,13 +5,13 @@ use std::path::PathBuf;
 
 use hivemind_types::ids::NodeName;
 
-use crate::file::{HostDefinition, HostFile, HostFileError};
+use crate::file::{HostDefinition, HostFileError};
 
 /// The difference between two states of a directory: what to publish, and which errors to report.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FolderUpdate<Host = HostDefinition> {
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct FolderUpdate {
     /// Hosts that are new or have new content, by name.
-    pub changed: Vec<Host>,
+    pub changed: Vec<HostDefinition>,
     /// Hosts that no longer exist.
     pub removed: Vec<NodeName>,
     /// All errors of each file whose errors changed, by file and line.
@@ -20,37 +20,7 @@ pub struct FolderUpdate<Host = HostDefinition> {
     pub corrected: Vec<PathBuf>,
 }
 
-/// A [`FolderUpdate`] whose hosts have only the released options of services.
-pub type FolderChange = FolderUpdate<HostFile>;
-
-impl<Host> Default for FolderUpdate<Host> {
-    fn default() -> Self {
-        FolderUpdate {
-            changed: Vec::new(),
-            removed: Vec::new(),
-            errors: Vec::new(),
-            corrected: Vec::new(),
-        }
-    }
-}
-
-impl<Host> FolderUpdate<Host> {
-    /// The same change, with its hosts in the other shape.
-    pub fn convert<Other: From<Host>>(self) -> FolderUpdate<Other> {
-        let FolderUpdate {
-            changed,
-            removed,
-            errors,
-            corrected,
-        } = self;
-        FolderUpdate {
-            changed: changed.into_iter().map(Other::from).collect(),
-            removed,
-            errors,
-            corrected,
-        }
-    }
-
+impl FolderUpdate {
     /// Whether nothing changed.
     pub fn is_empty(&self) -> bool {
         self.changed.is_empty()

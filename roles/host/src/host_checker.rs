@@ -40,7 +40,7 @@ impl HostChecker {
     /// Continues with a new version of the host file. Unchanged checks keep their results.
     pub fn update(&mut self, host: HostDefinition) {
         let host = host.without_ttl_checks();
-        self.checks.address = host.file.host.addresses.first().copied();
+        self.checks.address = host.host.addresses.first().copied();
         self.checks.set(&host.services, &Reports::new());
         self.is_new |= host != self.host;
         self.host = host;

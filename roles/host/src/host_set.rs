@@ -8,11 +8,9 @@ use std::path::{Path, PathBuf};
 
 use hivemind_types::ids::NodeName;
 
-use crate::file::{
-    self, FileProblem, HostDefinition, HostFile, HostFileError, HostFileRules, ParsedHost,
-};
+use crate::file::{self, FileProblem, HostDefinition, HostFileError, HostFileRules, ParsedHost};
 use crate::file_content::{FileContent, is_host_file};
-use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
+use crate::folder_change::{FolderUpdate, ReportedErrors};
 
 /// The hosts of one directory. It does not access the file system: the caller reads the files.
 #[derive(Debug)]
@@ -45,18 +43,11 @@ impl HostSet {
     }
 
     /// The active hosts, by name.
-    pub fn hosts(&self) -> BTreeMap<&NodeName, &HostFile> {
-        self.active()
-            .into_iter()
-            .map(|(name, host)| (name, &host.file))
-            .collect()
-    }
-
-    fn active(&self) -> BTreeMap<&NodeName, &HostDefinition> {
+    pub fn hosts(&self) -> BTreeMap<&NodeName, &HostDefinition> {
         self.files
             .values()
             .filter_map(|state| state.active.as_ref())
-            .map(|host| (host.name(), host))
+            .map(|host| (&host.name, host))
             .collect()
     }
 
@@ -66,9 +57,9 @@ impl HostSet {
         &mut self,
         mut read: BTreeMap<PathBuf, FileContent>,
         removed: &BTreeSet<PathBuf>,
-    ) -> FolderChange {
+    ) -> FolderUpdate {
         read.retain(|path, _| is_host_file(path));
-        self.update_all(read, removed).convert()
+        self.update_all(read, removed)
     }
 
     /// Like [`update`](Self::update), but accepts any file name.
@@ -78,7 +69,7 @@ impl HostSet {
         removed: &BTreeSet<PathBuf>,
     ) -> FolderUpdate {
         let before: BTreeMap<NodeName, HostDefinition> = self
-            .active()
+            .hosts()
             .into_iter()
             .map(|(name, host)| (name.clone(), host.clone()))
             .collect();
@@ -104,10 +95,10 @@ impl HostSet {
         }
         let conflicts = self.activate_latest();
         self.report_errors(&conflicts, &mut change);
-        let after = self.active();
+        let after = self.hosts();
         change.changed = after
             .values()
-            .filter(|host| before.get(host.name()) != Some(**host))
+            .filter(|host| before.get(&host.name) != Some(**host))
             .map(|host| (*host).clone())
             .collect();
         change.removed = before
@@ -135,11 +126,11 @@ impl HostSet {
                     &state.latest
                 };
                 let Some(host) = host else { continue };
-                let owner = owners.entry(host.name()).or_insert(path);
+                let owner = owners.entry(&host.name).or_insert(path);
                 if state
                     .active
                     .as_ref()
-                    .is_some_and(|active| active.name() == host.name())
+                    .is_some_and(|active| active.name == host.name)
                 {
                     *owner = path;
                 }
@@ -149,7 +140,7 @@ impl HostSet {
                 .iter()
                 .filter(|(path, _)| !losers.contains_key(*path))
                 .filter_map(|(path, state)| {
-                    let owner = owners.get(state.latest.as_ref()?.name())?;
+                    let owner = owners.get(&state.latest.as_ref()?.name)?;
                     (*owner != path).then(|| (path.clone(), (*owner).clone()))
                 })
                 .collect();
@@ -192,7 +183,7 @@ fn name_conflict(
 ) -> HostFileError {
     let (line, column) = state.name_location;
     let problem = FileProblem::DuplicateHostName {
-        name: host.name().to_string(),
+        name: host.name.to_string(),
         other: other.to_owned(),
     };
     HostFileError {

@@ -13,9 +13,6 @@ mod health_checks;
 mod host_checker;
 pub mod host_set;
 #[cfg(feature = "io")]
-#[doc(hidden)]
-pub mod internal;
-#[cfg(feature = "io")]
 mod listener_watch;
 pub mod merged_files;
 #[cfg(feature = "io")]
@@ -33,11 +30,10 @@ pub mod watch;
 #[cfg(feature = "io")]
 pub use check::{check, check_merged, host_of_file};
 #[cfg(feature = "io")]
-pub use descriptor::{ROLE, file_rules, role_for_one_machine};
-pub use file::{HostDefinition, HostFile, HostFileError, HostFileRules};
-pub use folder_change::{FolderChange, FolderUpdate};
+pub use descriptor::{ROLE, file_rules, role_for_one_machine, role_for_supplied_host};
+pub use file::{HostDefinition, HostFileError, HostFileRules};
+pub use folder_change::FolderUpdate;
 #[cfg(feature = "io")]
-#[doc(inline)]
 pub use hivemind_base::net::is_local_address as is_own_address;
 #[cfg(feature = "io")]
 pub use host_checker::HostChecker;

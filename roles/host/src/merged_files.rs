@@ -12,9 +12,9 @@ use std::path::PathBuf;
 use hivemind_sections::catalog::ServiceKey;
 use hivemind_types::ids::NodeName;
 
-use crate::file::{HostDefinition, HostFile, HostFileError, HostFileRules, ParsedFile, merge};
+use crate::file::{HostDefinition, HostFileError, HostFileRules, ParsedFile, merge};
 use crate::file_content::{FileContent, is_host_file};
-use crate::folder_change::{FolderChange, FolderUpdate, ReportedErrors};
+use crate::folder_change::{FolderUpdate, ReportedErrors};
 
 /// A host that is merged from several files, in the order of their names. It does not access the
 /// file system: the caller reads the files.
@@ -67,9 +67,9 @@ impl MergedHost {
     }
 
     /// The active version, if the files have been valid together.
-    pub fn host(&self) -> Option<&HostFile> {
+    pub fn host(&self) -> Option<&HostDefinition> {
         match &self.active {
-            ActiveVersion::Host(host) => Some(&host.file),
+            ActiveVersion::Host(host) => Some(host),
             ActiveVersion::Unknown | ActiveVersion::Empty => None,
         }
     }
@@ -83,9 +83,9 @@ impl MergedHost {
         &mut self,
         mut read: BTreeMap<PathBuf, FileContent>,
         removed: &BTreeSet<PathBuf>,
-    ) -> FolderChange {
+    ) -> FolderUpdate {
         read.retain(|path, _| is_host_file(path));
-        self.update_all(read, removed).convert()
+        self.update_all(read, removed)
     }
 
     /// Like [`update`](Self::update), but accepts any file name.

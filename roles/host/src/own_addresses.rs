@@ -4,12 +4,12 @@ use std::net::IpAddr;
 
 use hivemind_base::net::{is_local_address, is_private};
 
-use crate::file::HostFile;
+use crate::file::HostDefinition;
 
 /// A message about an address in the host files of this machine that probably belongs to another
 /// one. `advertised` are the addresses at which other nodes reach this one. Public addresses are
 /// often translated on the way (NAT), so only private ones count.
-pub fn foreign_address(host: &HostFile, advertised: &[IpAddr]) -> Option<String> {
+pub fn foreign_address(host: &HostDefinition, advertised: &[IpAddr]) -> Option<String> {
     // In a cluster on a single machine, the addresses are only examples.
     if advertised.iter().all(IpAddr::is_loopback) {
         return None;
@@ -31,7 +31,8 @@ mod tests {
     fn only_private_addresses_that_nobody_reaches_here_are_reported() {
         let ip = |text: &str| text.parse::<IpAddr>().expect("a valid address");
         let message = |published: &[&str], advertised: &str| {
-            let mut host = HostFile::empty("web1".to_owned().try_into().expect("a valid name"));
+            let mut host =
+                HostDefinition::empty("web1".to_owned().try_into().expect("a valid name"));
             host.host.addresses = published.iter().map(|text| ip(text)).collect();
             foreign_address(&host, &[ip(advertised)])
         };

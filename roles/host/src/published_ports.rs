@@ -14,7 +14,6 @@ use hivemind_base::net::is_local_address;
 use hivemind_base::supervisor::ProblemSources;
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_sections::internal::checks_port_of;
 use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;
@@ -86,7 +85,7 @@ fn has_passing_port(entry: &ServiceEntry, services: &HostServices) -> bool {
         .checks
         .values()
         .all(|check| check.health.status != HealthStatus::Failing);
-    passes && checks_port_of(services, entry) && entry.drain.is_none() && !entry.awaits_check
+    passes && services.checks_port_of(entry) && entry.drain.is_none() && !entry.awaits_check
 }
 
 async fn run(ports: &mut watch::Receiver<Ports>, reporter: &ProblemReporter) {

@@ -19,7 +19,7 @@ use hivemind_types::wire::host_config::Section;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
-use crate::file::{HostDefinition, HostFile, HostFileRules};
+use crate::file::{HostDefinition, HostFileRules};
 use crate::folder_change::FolderUpdate;
 use crate::listener_watch::ListenerWatch;
 use crate::own_addresses::foreign_address;
@@ -178,9 +178,7 @@ impl<'a> Publisher<'a> {
                 () = self.services.checks.changed() => self.services.has_changed = true,
                 () = self.listeners.changed() => self.services.has_changed = true,
                 Ok(()) = facts.changed() => {
-                    let ClusterFacts { is_drained, has_reserves, may_store_workers } = *facts.borrow_and_update();
-                    self.services.has_reserves = has_reserves;
-                    self.services.may_store_workers = may_store_workers;
+                    let ClusterFacts { is_drained } = *facts.borrow_and_update();
                     self.services.set_host_drained(is_drained).await;
                 }
                 () = at(maintenance) => self.services.maintain(self.watch).await,
@@ -305,7 +303,7 @@ impl<'a> Publisher<'a> {
         // Without any host file, the host still publishes its addresses, so that it has a name in
         // DNS.
         let empty =
-            (!update.removed.is_empty()).then(|| HostFile::empty(self.node.name.clone()).into());
+            (!update.removed.is_empty()).then(|| HostDefinition::empty(self.node.name.clone()));
         let mut contents = empty.into_iter().chain(update.changed);
         let Some(newest) = contents.next() else {
             return;
@@ -324,7 +322,7 @@ impl<'a> Publisher<'a> {
     }
 
     async fn set_host(&mut self, host: &HostDefinition) -> Result<(), SectionError> {
-        let mut addresses = host.file.host.addresses.clone();
+        let mut addresses = host.host.addresses.clone();
         // A supplied file describes an imaginary machine, and is published as it is.
         let is_supplied = matches!(self.settings.source, HostSource::Supplied { .. });
         // If the files name no address, the host has those at which other nodes reach it.
@@ -340,9 +338,9 @@ impl<'a> Publisher<'a> {
             .set_files(host, addresses.first().copied())
             .await?;
         let has_content =
-            self.host.is_some() || host.file != HostFile::empty(self.node.name.clone());
+            self.host.is_some() || *host != HostDefinition::empty(self.node.name.clone());
         self.has_new_content = has_content || is_supplied || !self.settings.is_one_machine;
-        self.host.insert(host.clone()).file.host.addresses = addresses;
+        self.host.insert(host.clone()).host.addresses = addresses;
         Ok(())
     }
 
@@ -361,7 +359,7 @@ impl<'a> Publisher<'a> {
         let mut services = self.services.next_to_publish(self.published.as_ref());
         if let (Some(host), Some(services)) = (&self.host, &mut services) {
             self.listeners
-                .mark(services, &host.file.host.addresses, &self.services.checks);
+                .mark(services, &host.host.addresses, &self.services.checks);
         }
         if let Some(host) = &self.host
             && let Some(services) = services
@@ -379,14 +377,14 @@ impl<'a> Publisher<'a> {
             {
                 on_published(seq);
             }
-            self.ports.set(&services, &host.file.host.addresses);
+            self.ports.set(&services, &host.host.addresses);
             self.published = Some(services);
         }
         self.report_problems();
     }
 
     fn report_problems(&mut self) {
-        let file = self.host.as_ref().map(|host| &host.file);
+        let file = self.host.as_ref();
         let foreign = file.and_then(|file| foreign_address(file, &self.node.addresses));
         // The machine may get the address later, for example from a VPN. And no watch covers the
         // data directory.
@@ -439,7 +437,7 @@ impl<'a> Publisher<'a> {
 }
 
 /// Loopback addresses only work on the host itself, and in `hivemind-lite`.
-fn loopback_problem(host: &HostFile) -> Option<String> {
+fn loopback_problem(host: &HostDefinition) -> Option<String> {
     let address = host
         .host
         .addresses

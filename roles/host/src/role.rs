@@ -29,15 +29,10 @@ impl Role for HostRole {
 }
 
 /// What the cluster has decided about a host.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClusterFacts {
     /// Whether the host is drained.
     pub is_drained: bool,
-    /// Whether all readers accept the reserves beyond the limits of its services.
-    pub has_reserves: bool,
-    /// Whether clients may register workers, because the host cannot be downgraded to 0.1.4.
-    pub may_store_workers: bool,
 }
 
 /// Like [`HostRole`], for a host that runs health checks. These start again when its drain ends.
@@ -54,16 +49,8 @@ impl Role for CheckedHostRole {
     }
 
     fn desired(&self, view: &View) -> Option<ClusterFacts> {
-        let has_reserves = view
-            .cluster_state
-            .has_feature(hivemind_types::wire::feature::V0_1_3);
-        let may_store_workers = view
-            .cluster_state
-            .has_feature(hivemind_types::wire::feature::V0_1_5);
         view.member(view.node).map(|own| ClusterFacts {
             is_drained: own.is_drained,
-            has_reserves,
-            may_store_workers,
         })
     }
 }
@@ -83,7 +70,7 @@ mod tests {
         let host =
             parse(Path::new("web1.toml"), b"addresses = []", &rules).expect("a valid host file");
         let published: Vec<SectionKind> = host
-            .sections()
+            .sections(&HostServices::default())
             .into_iter()
             .map(|section| section.kind)
             .collect();

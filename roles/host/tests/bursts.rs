@@ -8,7 +8,7 @@ use hivemind_sections::catalog::{Change, ChangeRequest, Target};
 use serde_json::json;
 
 use crate::published_services::{Host, folder};
-use crate::reserves::{enable_reserves, until_published};
+use crate::reserves::until_published;
 
 const JOURNAL: &str = "var/host-journal-1";
 const BURST: usize = 24;
@@ -34,8 +34,7 @@ async fn remove(host: &Host, number: usize) -> Result<(), ServiceRequestError> {
 }
 
 async fn in_burst(root: &Path) -> Host {
-    let mut host = Host::start(root).await;
-    enable_reserves(&mut host).await;
+    let host = Host::start(root).await;
     for number in 0..BURST {
         assert_eq!(register(&host, number).await, Ok(number >= 16), "{number}");
     }
@@ -111,15 +110,5 @@ async fn replacements_and_conflicts_are_not_deferred() {
         assert_eq!(register(&host, known).await, Ok(false));
     }
     assert!(matches!(register(&host, 99).await, Err(Conflict(_))));
-    host.stop().await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn nothing_is_deferred_while_the_last_release_may_return() {
-    let root = folder(&[]);
-    let host = Host::start(root.path()).await;
-    for number in 0..BURST {
-        assert_eq!(register(&host, number).await, Ok(false));
-    }
     host.stop().await;
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hivemind_host::file::FileProblem;
 use hivemind_host::watch::WatchError;
-use hivemind_host::{FolderChange, FolderWatch, HostFileRules};
+use hivemind_host::{FolderUpdate, FolderWatch, HostFileRules, MergedHost};
 use tempfile::TempDir;
 use tokio::time::timeout;
 
@@ -30,7 +30,7 @@ impl Watched {
         let folder = root.path().join("hosts.d");
         fs::create_dir(&folder).expect("create a folder");
         fs::write(folder.join("web1.toml"), host(1)).expect("write a file");
-        let (watch, first) = FolderWatch::start(&folder, rules())
+        let (watch, first) = FolderWatch::start_updates(&folder, rules())
             .await
             .expect("start the watch");
         assert_eq!(addresses(&first), ["web1 10.0.0.1"]);
@@ -49,8 +49,8 @@ impl Watched {
         fs::write(self.path(name), text).expect("write a file");
     }
 
-    async fn next(&mut self) -> FolderChange {
-        timeout(TIMEOUT, self.watch.next())
+    async fn next(&mut self) -> FolderUpdate {
+        timeout(TIMEOUT, self.watch.next_update())
             .await
             .expect("a change in time")
             .expect("the watch continues")
@@ -71,8 +71,8 @@ fn host(number: u8) -> String {
     format!("addresses = [\"10.0.0.{number}\"]")
 }
 
-fn addresses(change: &FolderChange) -> Vec<String> {
-    let listed = |host: &hivemind_host::HostFile| {
+fn addresses(change: &FolderUpdate) -> Vec<String> {
+    let listed = |host: &hivemind_host::HostDefinition| {
         host.host
             .addresses
             .iter()
@@ -177,13 +177,13 @@ async fn replacing_a_linked_folder_gives_the_new_content() {
     }
     symlink("..v1", at("..data")).expect("create a link");
     symlink("..data/web1.toml", at("web1.toml")).expect("create a link");
-    let (mut watch, first) = FolderWatch::start(root.path(), rules())
+    let (mut watch, first) = FolderWatch::start_updates(root.path(), rules())
         .await
         .expect("start the watch");
     assert_eq!(addresses(&first), ["web1 10.0.0.1"]);
     symlink("..v2", at("..data_tmp")).expect("create a link");
     fs::rename(at("..data_tmp"), at("..data")).expect("rename");
-    let change = timeout(TIMEOUT, watch.next())
+    let change = timeout(TIMEOUT, watch.next_update())
         .await
         .expect("a change in time")
         .expect("the watch continues");
@@ -270,7 +270,7 @@ async fn several_files_of_one_host_are_merged_after_each_change() {
         fs::rename(root.path().join(".new"), root.path().join(name)).expect("rename");
     };
     let name = "web1".to_owned().try_into().expect("a name");
-    let (mut watch, first) = FolderWatch::start_merged(root.path(), name, rules())
+    let (mut watch, first) = FolderWatch::start_host(root.path(), MergedHost::new(name, rules()))
         .await
         .expect("start the watch");
     assert_eq!(
@@ -279,7 +279,7 @@ async fn several_files_of_one_host_are_merged_after_each_change() {
         "there are no files"
     );
     let mut next = async || {
-        timeout(TIMEOUT, watch.next())
+        timeout(TIMEOUT, watch.next_update())
             .await
             .expect("a change in time")
             .expect("the watch continues")
@@ -312,7 +312,7 @@ async fn a_device_in_the_folder_is_never_read() {
 #[tokio::test]
 async fn a_missing_folder_cannot_be_watched() {
     let missing = Path::new("/nowhere/hosts.d");
-    let error = FolderWatch::start(missing, rules())
+    let error = FolderWatch::start_updates(missing, rules())
         .await
         .expect_err("the folder is missing");
     assert!(matches!(error, WatchError::Folder { .. }), "{error}");

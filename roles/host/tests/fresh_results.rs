@@ -124,10 +124,7 @@ impl Event {
             }
             Event::ResumeOfHost | Event::ResumeOfStoppedHost => {
                 host.role
-                    .apply(Arc::new(Some(ClusterFacts {
-                        is_drained: true,
-                        ..ClusterFacts::default()
-                    })))
+                    .apply(Arc::new(Some(ClusterFacts { is_drained: true })))
                     .await
                     .expect("inotify works");
                 until_healthy(&mut host, &[]).await;
@@ -211,10 +208,7 @@ impl Drain {
                 .await
             }
             Drain::Host => {
-                let facts = ClusterFacts {
-                    is_drained,
-                    ..ClusterFacts::default()
-                };
+                let facts = ClusterFacts { is_drained };
                 host.role
                     .apply(Arc::new(Some(facts)))
                     .await

@@ -5,14 +5,14 @@ use std::path::{Path, PathBuf};
 
 use hivemind_host::file::FileProblem;
 use hivemind_host::file_content::{FileContent, is_host_file};
-use hivemind_host::{FolderChange, HostFileRules, HostSet};
+use hivemind_host::{FolderUpdate, HostFileRules, HostSet};
 use proptest::prelude::*;
 
 fn new_hosts() -> HostSet {
     HostSet::new(HostFileRules::new("hive.").expect("a valid zone"))
 }
 
-fn write(hosts: &mut HostSet, files: &[(&str, &str)]) -> FolderChange {
+fn write(hosts: &mut HostSet, files: &[(&str, &str)]) -> FolderUpdate {
     let read = files
         .iter()
         .map(|(path, text)| {
@@ -25,12 +25,12 @@ fn write(hosts: &mut HostSet, files: &[(&str, &str)]) -> FolderChange {
     hosts.update(read, &BTreeSet::new())
 }
 
-fn remove(hosts: &mut HostSet, path: &str) -> FolderChange {
+fn remove(hosts: &mut HostSet, path: &str) -> FolderUpdate {
     hosts.update(BTreeMap::new(), &BTreeSet::from([PathBuf::from(path)]))
 }
 
 /// The names of the changed hosts and of the removed ones.
-fn names(change: &FolderChange) -> (Vec<&str>, Vec<&str>) {
+fn names(change: &FolderUpdate) -> (Vec<&str>, Vec<&str>) {
     let changed = change
         .changed
         .iter()
@@ -43,7 +43,7 @@ fn names(change: &FolderChange) -> (Vec<&str>, Vec<&str>) {
 }
 
 /// The files whose host name is already used, each with the name and the file that uses it.
-fn name_conflicts(change: &FolderChange) -> Vec<(&str, &str, &str)> {
+fn name_conflicts(change: &FolderUpdate) -> Vec<(&str, &str, &str)> {
     let conflicts = change.errors.iter().map(|error| match &error.problem {
         FileProblem::DuplicateHostName { name, other } => (
             error.file.to_str().expect("UTF-8"),
@@ -276,7 +276,7 @@ fn a_file_that_cannot_be_read_is_an_error() {
 }
 
 /// Removes a file, makes it invalid, or gives it one of four host names.
-fn apply(hosts: &mut HostSet, file: u8, edit: Option<Option<u8>>) -> FolderChange {
+fn apply(hosts: &mut HostSet, file: u8, edit: Option<Option<u8>>) -> FolderUpdate {
     let path = format!("{file}.toml");
     match edit {
         None => remove(hosts, &path),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use hivemind_host::file::{FileProblem, MAX_ERRORS, MAX_FILE, parse};
-use hivemind_host::{HostFile, HostFileError, HostFileRules};
+use hivemind_host::{HostDefinition, HostFileError, HostFileRules};
 use hivemind_sections::dns_names::DnsNameError;
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_INSTANCES, MAX_RECORDS, MAX_TAGS_PER_SERVICE,
@@ -17,7 +17,7 @@ fn rules() -> HostFileRules {
         .reserving("dns")
 }
 
-fn read(text: impl AsRef<[u8]>) -> Result<HostFile, Vec<HostFileError>> {
+fn read(text: impl AsRef<[u8]>) -> Result<HostDefinition, Vec<HostFileError>> {
     parse(Path::new("hosts.d/web1.toml"), text.as_ref(), &rules())
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use hivemind_host::file::{FileProblem, MAX_ERRORS};
 use hivemind_host::file_content::FileContent;
-use hivemind_host::{FolderChange, HostFile, HostFileError, HostFileRules, MergedHost};
+use hivemind_host::{FolderUpdate, HostDefinition, HostFileError, HostFileRules, MergedHost};
 use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_INSTANCES, MAX_RECORDS, MAX_TAGS_PER_SERVICE,
 };
@@ -19,7 +19,7 @@ fn new_host() -> MergedHost {
     )
 }
 
-fn write(host: &mut MergedHost, files: &[(&str, &str)]) -> FolderChange {
+fn write(host: &mut MergedHost, files: &[(&str, &str)]) -> FolderUpdate {
     let read = files
         .iter()
         .map(|(path, text)| {
@@ -32,7 +32,7 @@ fn write(host: &mut MergedHost, files: &[(&str, &str)]) -> FolderChange {
     host.update(read, &BTreeSet::new())
 }
 
-fn remove(host: &mut MergedHost, path: &str) -> FolderChange {
+fn remove(host: &mut MergedHost, path: &str) -> FolderUpdate {
     host.update(BTreeMap::new(), &BTreeSet::from([PathBuf::from(path)]))
 }
 
@@ -69,7 +69,7 @@ fn assert_only_error(
     );
 }
 
-fn addresses(host: &HostFile) -> Vec<String> {
+fn addresses(host: &HostDefinition) -> Vec<String> {
     host.host
         .addresses
         .iter()
@@ -90,7 +90,10 @@ fn two_files_cannot_have_the_same_http_route() {
         &mut host,
         &[("a.toml", &route("/")), ("b.toml", &route("/b"))],
     );
-    assert_eq!(host.host().expect("valid files").http.routes.len(), 2);
+    assert_eq!(
+        host.host().expect("valid files").http.section.routes.len(),
+        2
+    );
     let errors = merge_errors(&[("a.toml", &route("/")), ("b.toml", &route("/"))]);
     let problem = FileProblem::DuplicateRouteInOtherFile {
         route: "a.org/".to_owned(),
@@ -130,8 +133,8 @@ fn files_are_merged_in_the_order_of_their_names() {
         "a duplicate address counts once"
     );
     assert_eq!(
-        host.service
-            .services
+        host.services
+            .entries
             .iter()
             .map(|service| service.port)
             .collect::<Vec<_>>(),
@@ -207,7 +210,7 @@ fn an_invalid_file_keeps_the_host_unchanged_until_it_is_corrected_or_removed() {
         (1, [PathBuf::from("b.toml")].as_slice())
     );
     assert!(
-        addresses(&change.changed[0]).is_empty() && change.changed[0].service.services.len() == 1
+        addresses(&change.changed[0]).is_empty() && change.changed[0].services.entries.len() == 1
     );
     write(&mut host, &[("b.toml", "wrong")]);
     assert_eq!(remove(&mut host, "b.toml").removed.len(), 1);
@@ -429,7 +432,7 @@ proptest! {
     ) {
         let mut host = new_host();
         let mut files = BTreeMap::new();
-        let mut published: Option<HostFile> = None;
+        let mut published: Option<HostDefinition> = None;
         // Each edit removes one of three files, makes it invalid, or gives it a service on one of a
         // few ports.
         for (file, edit) in edits {

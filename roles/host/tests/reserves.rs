@@ -2,9 +2,7 @@
 
 use std::fs;
 use std::ops::Range;
-use std::sync::Arc;
 
-use hivemind_host::role::ClusterFacts;
 use hivemind_sections::ServiceRequestError::{self, Conflict};
 use hivemind_sections::catalog::{Change, ChangeRequest, ServiceEntry};
 use hivemind_types::wire::access::CredentialId;
@@ -28,22 +26,12 @@ async fn register(
     host.registry.change(request).await.map(drop)
 }
 
-pub(crate) async fn enable_reserves(host: &mut Host) {
-    host.role
-        .apply(Arc::new(Some(ClusterFacts {
-            has_reserves: true,
-            ..ClusterFacts::default()
-        })))
-        .await
-        .unwrap();
-}
-
 pub(crate) async fn until_published(host: &mut Host, instances: usize) {
     while host.next_section().await.entries.len() != instances {}
 }
 
 #[tokio::test]
-async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accept_it() {
+async fn other_callers_and_host_files_each_have_a_reserve() {
     let root = folder(&[]);
     let add_file = |name| {
         fs::write(
@@ -53,13 +41,8 @@ async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accep
     };
     let mut host = Host::start(root.path()).await;
     register(&host, 1, 0..1024, 80).await.unwrap();
-    assert!(matches!(
-        register(&host, 2, 0..1, 80).await,
-        Err(Conflict(_))
-    ));
 
     add_file("db").unwrap();
-    enable_reserves(&mut host).await;
     until_published(&mut host, 1025).await;
     assert!(matches!(
         register(&host, 1, 1024..1025, 80).await,
@@ -78,7 +61,6 @@ async fn other_callers_and_host_files_each_have_a_reserve_once_all_readers_accep
     host.stop().await;
 
     let mut host = Host::start(root.path()).await;
-    enable_reserves(&mut host).await;
     until_published(&mut host, 1057).await;
     host.stop().await;
 }

@@ -5,12 +5,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use hivemind_host::file::{CheckTarget, FileProblem, HealthCheck, HttpTarget, Verification, parse};
-use hivemind_host::{HostFile, HostFileRules, check};
+use hivemind_host::file::{FileProblem, ServiceDefinitions, parse};
+use hivemind_host::{HostDefinition, HostFileRules, check};
+use hivemind_sections::catalog::{HostServices, Probe, ServiceEntry, ServiceKey, UrlProbe};
 use hivemind_sections::limits::{MAX_ADDRESSES, MAX_RECORDS, MAX_SERVICES, MAX_TAGS_PER_HOST};
 use hivemind_sections::{
-    DnsRecord, DnsSection, HostSection, HttpRoute, HttpSection, RecordData, Section, Service,
-    ServiceSection, WhenAllFail,
+    DnsRecord, DnsSection, HostSection, HttpRoute, HttpRoutes, RecordData, Section, Service,
+    WhenAllFail,
 };
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use proptest::prelude::*;
@@ -23,7 +24,7 @@ fn rules() -> HostFileRules {
         .reserving("dns")
 }
 
-fn read(text: &str) -> HostFile {
+fn read(text: &str) -> HostDefinition {
     parse(Path::new("web1.toml"), text.as_bytes(), &rules())
         .unwrap_or_else(|errors| panic!("{errors:?} in\n{text}"))
 }
@@ -39,7 +40,7 @@ fn the_example_host_is_parsed_correctly() {
         &fs::read(repository().join("examples/hosts.d/web1.toml")).expect("the example exists"),
         &rules(),
     );
-    let expected = HostFile {
+    let expected = HostDefinition {
         name: "web1".to_owned().try_into().expect("a name"),
         host: HostSection {
             addresses: vec![
@@ -47,10 +48,11 @@ fn the_example_host_is_parsed_correctly() {
                 "fd00::11".parse().expect("v6"),
             ],
         },
-        service: ServiceSection {
-            services: vec![Service::new("web", 8080).tag("v2")],
+        services: ServiceDefinitions {
+            entries: vec![Service::new("web", 8080).tag("v2").into()],
+            checks: Vec::new(),
         },
-        http: HttpSection::default(),
+        http: HttpRoutes::default(),
         dns: DnsSection {
             records: vec![DnsRecord {
                 name: "blog.example.org.".into(),
@@ -58,7 +60,6 @@ fn the_example_host_is_parsed_correctly() {
                 data: RecordData::Cname("web1.node.hive.".into()),
             }],
         },
-        checks: Vec::new(),
     };
     assert_eq!(host, Ok(expected));
 }
@@ -66,96 +67,54 @@ fn the_example_host_is_parsed_correctly() {
 #[test]
 fn a_health_check_is_a_url_with_optional_numbers() {
     let check = |keys: &str| {
-        read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"))
-            .checks
-            .remove(0)
+        let mut host = read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"));
+        let (key, check) = host.services.checks.remove(0);
+        assert_eq!(key.service, Some(ServiceKey::Port("web".to_owned(), 8080)));
+        check
     };
-    let seconds = Duration::from_secs;
-    let http = |tls, address: &str, path: &str, body: Option<&str>| {
-        CheckTarget::Http(HttpTarget {
-            tls,
-            address: address.to_owned(),
-            path: path.to_owned(),
-            body: body.map(str::to_owned),
-        })
+    let numbers = |keys: &str| {
+        let check = check(keys);
+        let seconds = [check.interval, check.timeout].map(|time| time.as_secs());
+        (seconds, check.failures, check.successes)
     };
-    let expected = HealthCheck {
-        service: "web".to_owned(),
-        port: 8080,
-        target: http(None, "127.0.0.1:8080", "/health?full=1", None),
-        interval: seconds(5),
-        timeout: seconds(2),
-        failures: 2,
-        successes: 1,
-    };
-    assert_eq!(
-        check("check = \"http://127.0.0.1:8080/health?full=1\""),
-        expected
-    );
-    let numbers = check(
-        "check = \"tcp://[::1]:8080\"\ncheck_interval = 60\ncheck_timeout = 10\ncheck_failures = 3\ncheck_successes = 4",
-    );
-    assert_eq!(
-        numbers.target,
-        CheckTarget::Tcp {
-            address: "[::1]:8080".to_owned()
+    let probe = |keys: &str| -> UrlProbe {
+        match check(keys).probe {
+            Probe::Url(probe) => probe,
+            other => panic!("{other:?}"),
         }
-    );
-    assert_eq!(
-        (
-            numbers.interval,
-            numbers.timeout,
-            numbers.failures,
-            numbers.successes
-        ),
-        (seconds(60), seconds(10), 3, 4)
-    );
+    };
+    let plain = "check = \"http://127.0.0.1:8080/health?full=1\"";
+    assert_eq!(probe(plain).url, "http://127.0.0.1:8080/health?full=1");
+    assert_eq!(numbers(plain), ([5, 2], 2, 1));
+    let tcp = "check = \"tcp://[::1]:8080\"\ncheck_interval = 60\ncheck_timeout = 10\ncheck_failures = 3\ncheck_successes = 4";
+    assert_eq!(probe(tcp).url, "tcp://[::1]:8080");
+    assert_eq!(numbers(tcp), ([60, 10], 3, 4));
     let command = vec!["/usr/local/bin/check-web".to_owned(), "8080".to_owned()];
     assert_eq!(
-        check("check = [\"/usr/local/bin/check-web\", \"8080\"]").target,
-        CheckTarget::Program { command }
+        check("check = [\"/usr/local/bin/check-web\", \"8080\"]").probe,
+        Probe::Program(command)
     );
+    let report = check("check_ttl = 30");
     assert_eq!(
-        check("check_ttl = 30").target,
-        CheckTarget::Report { ttl: seconds(30) }
+        (report.probe, report.interval),
+        (Probe::Report, Duration::from_secs(30))
     );
-    assert_eq!(
-        check("check = \"http://web\"").target,
-        http(None, "web:80", "/", None)
-    );
-    let verified = check("check = \"https://web/\"\ncheck_body = \"ready\"").target;
-    assert_eq!(
-        verified,
-        http(
-            Some(Verification::SystemRoots),
-            "web:443",
-            "/",
-            Some("ready")
-        )
-    );
-    assert_eq!(
-        check("check = \"https://web:8443\"\ncheck_verify = false").target,
-        http(Some(Verification::Off), "web:8443", "/", None)
-    );
+    let verified = probe("check = \"https://web/\"\ncheck_body = \"ready\"");
+    assert_eq!(verified.body.as_deref(), Some("ready"));
+    assert!(!verified.accepts_any_certificate);
+    assert!(probe("check = \"https://web:8443\"\ncheck_verify = false").accepts_any_certificate);
 }
 
 #[test]
 fn a_service_has_a_weight_and_a_rule_for_failing_checks() {
     let service = |keys: &str| {
-        read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"))
-            .service
-            .services
-            .remove(0)
+        let mut host = read(&format!("[[service]]\nname = \"web\"\nport = 8080\n{keys}"));
+        host.services.entries.remove(0)
     };
-    assert_eq!(
-        service("when_all_fail = \"all\""),
-        Service::new("web", 8080)
-    );
-    let expected = Service {
-        weight: 256,
-        when_all_fail: WhenAllFail::Empty,
-        ..Service::new("web", 8080)
-    };
+    let mut expected = ServiceEntry::new("web", 8080);
+    assert_eq!(service("when_all_fail = \"all\""), expected);
+    expected.weight = 256;
+    expected.when_all_fail = WhenAllFail::Empty;
     assert_eq!(service("weight = 256\nwhen_all_fail = \"empty\""), expected);
 }
 
@@ -169,12 +128,15 @@ fn an_http_route_has_names_and_a_service() {
         certificate: None,
         headers: [].into(),
     };
-    assert_eq!(read(text).http.routes, [expected.clone()]);
+    assert_eq!(read(text).http.section.routes, [expected.clone()]);
     expected.path = "/shop/".to_owned();
     expected.certificate = Some("example.org".to_owned());
     expected.headers = [("X-Frame-Options".to_owned(), "DENY".to_owned())].into();
     let keys = "path = \"/shop/\"\ncertificate = \"example.org\"\nheaders = { X-Frame-Options = \"DENY\" }";
-    assert_eq!(read(&format!("{text}{keys}")).http.routes, [expected]);
+    assert_eq!(
+        read(&format!("{text}{keys}")).http.section.routes,
+        [expected]
+    );
 }
 
 #[test]
@@ -186,7 +148,10 @@ fn a_reader_that_lacks_include_and_redirect_finds_no_service_for_such_a_route() 
         "service = \"web\"\nredirect = \"https://www.a.org\"",
     ] {
         let host = read(&format!("[[http]]\nnames = [\"a.org\"]\n{keys}"));
-        assert_eq!(host.http.routes[0].service, "needs-newer-proxy", "{keys}");
+        assert_eq!(
+            host.http.section.routes[0].service, "needs-newer-proxy",
+            "{keys}"
+        );
     }
 }
 
@@ -221,12 +186,15 @@ fn the_host_files_of_other_manuals_and_examples_are_valid() {
         .split("```toml\n")
         .skip(1)
         .filter_map(|rest| rest.split("```").next());
-    let host_files: Vec<HostFile> = blocks
+    let host_files: Vec<HostDefinition> = blocks
         .filter(|block| block.contains("[["))
         .map(read)
         .collect();
     assert!(
-        host_files.len() >= 2 && host_files.iter().all(|host| !host.http.routes.is_empty()),
+        host_files.len() >= 2
+            && host_files
+                .iter()
+                .all(|host| !host.http.section.routes.is_empty()),
         "{host_files:?}"
     );
     assert!(check(&[repository().join("examples/web.d")], &rules()).is_clean());
@@ -326,7 +294,7 @@ fn the_sections_of_the_largest_file_are_within_the_size_limit() {
             "x".repeat(60)
         );
     }
-    for section in read(&format!("dns = [{records}]")).sections() {
+    for section in read(&format!("dns = [{records}]")).sections(&HostServices::default()) {
         assert!(section.body.len() <= SECTION_LIMIT);
     }
 }
@@ -335,7 +303,7 @@ fn the_sections_of_the_largest_file_are_within_the_size_limit() {
 fn subscribers_decode_what_was_published() {
     let host = read("addresses = [\"10.0.0.1\"]\n[[service]]\nname = \"web\"\nport = 80");
     let kinds: BTreeSet<String> = host
-        .sections()
+        .sections(&HostServices::default())
         .iter()
         .map(|section| section.kind.to_string())
         .collect();
@@ -347,16 +315,14 @@ fn subscribers_decode_what_was_published() {
 }
 
 /// Asserts that subscribers, which check the same limits as the parser, accept all sections.
-fn assert_subscribers_accept(host: &HostFile) {
-    for section in host.sections() {
+fn assert_subscribers_accept(host: &HostDefinition) {
+    let services = host.services.without_results();
+    for section in host.sections(&services) {
         assert!(section.body.len() <= SECTION_LIMIT);
         match section.kind.as_str() {
             "host" => assert_eq!(HostSection::decode(&section.body), Ok(host.host.clone())),
-            "service" => assert_eq!(
-                ServiceSection::decode(&section.body),
-                Ok(host.service.clone())
-            ),
-            "http" => assert_eq!(HttpSection::decode(&section.body), Ok(host.http.clone())),
+            "service" => assert_eq!(HostServices::decode(&section.body), Ok(services.clone())),
+            "http" => assert_eq!(HttpRoutes::decode(&section.body), Ok(host.http.clone())),
             _ => assert_eq!(DnsSection::decode(&section.body), Ok(host.dns.clone())),
         }
     }

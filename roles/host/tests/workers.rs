@@ -1,9 +1,7 @@
 //! A service with a health check and no port is a worker, whatever its source.
 
 use std::fs;
-use std::sync::Arc;
 
-use hivemind_host::role::ClusterFacts;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Invalid};
 use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, ServiceEntry, Target};
 use hivemind_sections::{Health, HealthStatus};
@@ -51,29 +49,17 @@ async fn instance(host: &Host, name: &str) -> ServiceEntry {
     entries.find(|entry| entry.name == name).unwrap()
 }
 
-/// Enables the feature, and registers the workers of [`definitions`].
-async fn register_workers(host: &mut Host) {
-    let facts = ClusterFacts {
-        has_reserves: true,
-        may_store_workers: true,
-        ..ClusterFacts::default()
-    };
-    host.role.apply(Arc::new(Some(facts))).await.unwrap();
+async fn register_workers(host: &Host) {
     for change in definitions() {
-        // The role can take a request before the facts.
-        let mut attempts = 0;
-        while let Err(error) = send(host, change.clone()).await {
-            attempts += 1;
-            assert!(attempts < 100, "{error}");
-        }
+        send(host, change).await.unwrap();
     }
 }
 
 #[tokio::test]
 async fn each_kind_of_worker_is_reported_drained_and_resumed_by_name_across_a_restart() {
     let root = folder(&[("all.toml", FILE)]);
-    let mut host = Host::start(root.path()).await;
-    register_workers(&mut host).await;
+    let host = Host::start(root.path()).await;
+    register_workers(&host).await;
     let warning = Health {
         status: HealthStatus::Warning,
         output: "slow".to_owned(),
@@ -108,8 +94,8 @@ async fn each_kind_of_worker_is_reported_drained_and_resumed_by_name_across_a_re
 #[tokio::test]
 async fn removing_a_worker_by_its_id_spares_the_other_instances_of_its_service() {
     let root = folder(&[]);
-    let mut host = Host::start(root.path()).await;
-    register_workers(&mut host).await;
+    let host = Host::start(root.path()).await;
+    register_workers(&host).await;
     let with_port = define(json!({ "name": "created", "port": 80 }));
     send(&host, with_port).await.unwrap();
     let third =
@@ -130,22 +116,6 @@ async fn removing_a_worker_by_its_id_spares_the_other_instances_of_its_service()
 }
 
 #[tokio::test]
-async fn only_host_files_have_workers_while_the_host_can_be_downgraded() {
-    let root = folder(&[("all.toml", FILE)]);
-    let host = Host::start(root.path()).await;
-    for change in definitions() {
-        assert!(matches!(send(&host, change).await, Err(Conflict(_))));
-    }
-    assert!(instance(&host, "in-file").await.is_worker);
-    host.stop().await;
-
-    let stored = fs::read(root.path().join("var/host-last-valid.json")).unwrap();
-    let mut stored: Value = serde_json::from_slice(&stored).unwrap();
-    stored.as_object_mut().unwrap().remove("workers").unwrap();
-    assert!(!stored.to_string().contains("in-file"), "{stored}");
-}
-
-#[tokio::test]
 async fn an_instance_with_an_id_and_no_port_is_a_worker_only_if_it_says_so() {
     let root = folder(&[]);
     let host = Host::start(root.path()).await;
@@ -158,8 +128,8 @@ async fn an_instance_with_an_id_and_no_port_is_a_worker_only_if_it_says_so() {
 #[tokio::test]
 async fn a_worker_needs_a_check_without_a_path_and_has_no_port_or_address() {
     let root = folder(&[]);
-    let mut host = Host::start(root.path()).await;
-    register_workers(&mut host).await;
+    let host = Host::start(root.path()).await;
+    register_workers(&host).await;
     for keys in [
         json!({ "name": "bad" }),
         json!({ "name": "bad", "check": "/health" }),

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use hivemind_sections::internal::{
+use hivemind_sections::{
     AUTOMATIC_CERTIFICATE, Guard, Moment, NameHistory, RouteContent, UseRecord,
 };
 

@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_sections::internal::{
-    AutomaticCertificates, Guard, RouteContent, RouteExtension, RouteHistory,
-};
 use hivemind_sections::{
-    HttpSection, RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
+    AutomaticCertificates, Guard, HttpSection, RouteContent, RouteExtension, RouteHistory,
+    RouteOptions, Section as _, SectionError, Service, ServiceInstance, ServiceSection,
 };
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};

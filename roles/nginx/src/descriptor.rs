@@ -231,7 +231,7 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
     let addresses = |name, port| {
         let mut addresses = settings.get(name, |value| value.addresses(port))?;
         addresses.retain(|address| has_ipv6 || address.is_ipv4());
-        if !hivemind_base::net::internal::has_ipv6_loopback() {
+        if !hivemind_base::net::has_ipv6_loopback() {
             // nginx could not bind `[::1]`. It can bind `[::]`, but a reload is verified through
             // the first address.
             addresses.retain(|address| address.is_ipv4() || !address.ip().is_loopback());

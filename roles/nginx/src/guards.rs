@@ -16,8 +16,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{ConfigVersion, Guard, GuardState, MissingRecords, Moment};
+use hivemind_sections::{ConfigVersion, Guard, GuardState, MissingRecords, Moment, PublisherRules};
 use hivemind_types::ids::NodeName;
 use serde::{Deserialize, Serialize};
 

@@ -6,10 +6,9 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{
+use hivemind_sections::{
     AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, GuardState, MissingRecords,
-    ProxyHandle, RouteContent, RouteState, RouteVerdict, is_server_name_of,
+    ProxyHandle, PublisherRules, RouteContent, RouteState, RouteVerdict, is_server_name_of,
 };
 use tokio::sync::{Notify, watch};
 

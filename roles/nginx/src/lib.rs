@@ -17,6 +17,7 @@ mod config;
 mod data;
 #[cfg(feature = "io")]
 mod descriptor;
+mod dry_run;
 mod forwarding_headers;
 mod guards;
 #[cfg(feature = "io")]
@@ -28,8 +29,6 @@ mod includes;
 mod incremental_render;
 #[cfg(feature = "io")]
 mod install;
-#[doc(hidden)]
-pub mod internal;
 mod options;
 #[cfg(feature = "io")]
 mod private_nginx;
@@ -54,6 +53,8 @@ pub use config::ProxyConfig;
 pub use data::{HostRoutes, Instance, LocalInstance, NearRoutes, ProxyData};
 #[cfg(feature = "io")]
 pub use descriptor::{DEFAULT_CERTIFICATES, DEFAULT_TEMPLATE_FILE, ROLE, check_includes};
+pub use dry_run::configure;
+pub use guards::Guards;
 pub use incremental_render::IncrementalRenderer;
 #[cfg(feature = "io")]
 pub use install::include_check::IncludeCheck;

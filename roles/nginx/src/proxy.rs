@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_base::net::is_local_address;
 use hivemind_base::supervisor::{Backoff, ProblemSources};
-use hivemind_sections::internal::ProxyHandle;
+use hivemind_sections::ProxyHandle;
 use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{

@@ -6,13 +6,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_sections::catalog::{CatalogHost, HostServices, Viewpoint, nearest};
-use hivemind_sections::internal::{
-    ConfigVersion, RouteExtension, RouteHistory, has_passing_instance, readable_routes,
-    withheld_services,
-};
 use hivemind_sections::{
-    HostSection, HttpRoutes, HttpSection, Readiness, RouteOptions, Section as _, ServiceInstance,
-    ServiceInstances,
+    ConfigVersion, HostSection, HttpRoutes, HttpSection, Readiness, RouteExtension, RouteHistory,
+    RouteOptions, Section as _, ServiceInstance, ServiceInstances, readable_routes,
 };
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::role::{Role, RoleSpec};
@@ -164,7 +160,9 @@ impl ProxyState {
                 near.failing_services.insert(name.clone());
             }
         }
-        near.withheld_services = withheld_services(&self.instances)
+        near.withheld_services = self
+            .instances
+            .withheld_services()
             .filter(|name| unserved.contains(name))
             .cloned()
             .collect();
@@ -254,7 +252,7 @@ impl ProxyState {
                 backups: convert(&backups),
                 local,
                 layout,
-                passes: has_passing_instance(&self.instances, service),
+                passes: self.instances.has_passing_instance(service),
             };
             self.services.insert(service.to_owned(), Arc::new(proxied));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::internal::{CertificateDemand, RouteUse};
+use hivemind_sections::{CertificateDemand, RouteUse};
 use hivemind_types::ids::NodeName;
 use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;

@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use hivemind_sections::internal::AutomaticCertificates;
+use hivemind_sections::AutomaticCertificates;
 
 /// It is only a cache: the region has the same, and nginx has copies of the certificates in use.
 const FILE: &str = "nginx-certificates.json";

@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::AUTOMATIC_CERTIFICATE;
+use hivemind_sections::{AUTOMATIC_CERTIFICATE, PublisherRules};
 use serde::{Deserialize, Serialize};
 
 use crate::claim::Claim;

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use hivemind_nginx::internal::{Guards, configure};
-use hivemind_nginx::{Certificate, ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyState};
-use hivemind_sections::internal::{MissingRecords, Moment, RouteHistory};
+use hivemind_nginx::{
+    Certificate, ConfigSettings, Exclusions, Guards, Nginx, ProxyConfig, ProxyState, configure,
+};
+use hivemind_sections::{MissingRecords, Moment, RouteHistory};
 use hivemind_types::ids::{Index, Seq};
 use hivemind_types::keys::Signature;
 use hivemind_types::role::Role as _;

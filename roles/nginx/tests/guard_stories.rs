@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_nginx::internal::Guards;
+use hivemind_nginx::Guards;
 use hivemind_types::rng::Rng;
 use serde_json::{Value, json};
 

@@ -1,9 +1,8 @@
 //! Which route gets a server name and path. In each step, a new proxy must decide like a running
 //! one.
 
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{Moment, RouteHistory};
 use hivemind_sections::limits::MAX_ROUTES;
+use hivemind_sections::{Moment, PublisherRules, RouteHistory};
 use hivemind_types::testing::fixture::{apply, in_site};
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use hivemind_types::wire::event::Event;

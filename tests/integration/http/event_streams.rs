@@ -7,7 +7,7 @@ use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
 use hivemind_node::http::model::{
-    ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, LoggedEvent, Member, ServiceInstance,
+    ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, ListedInstance, LoggedEvent, Member,
     Services, SyncCompleted,
 };
 use hivemind_node::http::{HttpLimits, HttpSettings};
@@ -265,7 +265,7 @@ async fn a_page_and_a_stream_can_have_only_one_service() {
     let mut next_port = async || loop {
         let event = stream.next().await.unwrap();
         if event.name == "service" {
-            return event.json::<ServiceInstance>().port;
+            return event.json::<ListedInstance>().port;
         }
     };
     assert_eq!(next_port().await, 2);
@@ -285,7 +285,7 @@ async fn service_and_member_streams_send_the_whole_list_and_then_changes() {
     let (last, count) = loop {
         let event = services.next().await.unwrap();
         match event.name.as_str() {
-            "service" => received.push(event.json::<ServiceInstance>()),
+            "service" => received.push(event.json::<ListedInstance>()),
             // The node may still fetch configs of others.
             "synced" if !event.json::<SyncCompleted>().complete => {}
             name => break (name.to_owned(), event.json::<SyncCompleted>().count),
@@ -312,12 +312,12 @@ async fn service_and_member_streams_send_the_whole_list_and_then_changes() {
     cluster.publish(&web1, "web1", 81).await;
     let removed = services.next().await.unwrap();
     assert_eq!(
-        (removed.name.as_str(), removed.json::<ServiceInstance>()),
+        (removed.name.as_str(), removed.json::<ListedInstance>()),
         ("removed", received.remove(0))
     );
     let added = services.next().await.unwrap();
     assert_eq!(
-        (added.name.as_str(), added.json::<ServiceInstance>().port),
+        (added.name.as_str(), added.json::<ListedInstance>().port),
         ("service", 81)
     );
 

@@ -6,9 +6,10 @@ use std::sync::{Arc, Mutex};
 
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, HttpClient, HttpSettings as ClientSettings,
-    NewRecord, RegionAnswer, RegionClient, RegionCommand, RegionError, RegionQuery, Revision,
+    NewRecord, RegionClient, Refusal, Revision,
     Settlement, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::http::model::ApiErrorKind;
@@ -69,7 +70,7 @@ async fn conditions_deletions_and_batches_give_the_same_results_as_on_a_node() {
             expected: Some(Revision(0)),
             ..record("settings/%C3%A4?&", b"2")
         };
-        let conflict = RegionError::Conflict {
+        let conflict = Refusal::Conflict {
             subject: new.subject.clone(),
             found: first,
         };
@@ -107,27 +108,21 @@ async fn conditions_deletions_and_batches_give_the_same_results_as_on_a_node() {
                 .unwrap()
         );
 
-        let create = RegionCommand::ConfigureStream {
+        let create = requests::ConfigureStream {
             stream: name("jobs"),
             config: StreamConfig::log(None),
             is_new: true,
         };
-        within("a stream", region.change(&create)).await.unwrap();
+        within("a stream", region.propose(create.clone())).await.unwrap();
         assert_eq!(
-            region.change(&create).await,
-            Err(RegionError::StreamExists {
+            region.propose(create.clone()).await,
+            Err(Refusal::StreamExists {
                 stream: name("jobs")
             }
             .into())
         );
-        let RegionAnswer::Streams(streams) = region
-            .ask(&RegionQuery::Streams, Consistency::Latest)
-            .await
-            .unwrap()
-        else {
-            panic!()
-        };
-        assert!(
+        let streams = region.read(requests::Streams {}, Consistency::Latest).await.unwrap();
+assert!(
             streams
                 .iter()
                 .any(|stream| stream.name == name("jobs")
@@ -138,7 +133,7 @@ async fn conditions_deletions_and_batches_give_the_same_results_as_on_a_node() {
             .voter
             .handle()
             .region("global")
-            .change(&RegionCommand::DeleteStream {
+            .propose(requests::DeleteStream {
                 stream: name("jobs"),
             })
             .await
@@ -164,7 +159,7 @@ async fn a_watcher_and_a_consumer_continue_at_another_node() {
     let config = StreamConfig::log(None);
     within(
         "a stream",
-        region.change(&RegionCommand::ConfigureStream {
+        region.propose(requests::ConfigureStream {
             stream: name("jobs"),
             config,
             is_new: true,
@@ -177,7 +172,7 @@ async fn a_watcher_and_a_consumer_continue_at_another_node() {
     let config = ConsumerConfig::default();
     within(
         "a consumer",
-        region.change(&RegionCommand::ConfigureConsumer {
+        region.propose(requests::ConfigureConsumer {
             stream,
             consumer,
             config,
@@ -308,7 +303,7 @@ async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
     let config = StreamConfig::log(None);
     within(
         "a stream",
-        region.change(&RegionCommand::ConfigureStream {
+        region.propose(requests::ConfigureStream {
             stream: name("jobs"),
             config,
             is_new: true,
@@ -321,7 +316,7 @@ async fn a_fetch_is_one_request_that_acknowledges_and_returns_the_bodies() {
     let config = ConsumerConfig::default();
     within(
         "a consumer",
-        region.change(&RegionCommand::ConfigureConsumer {
+        region.propose(requests::ConfigureConsumer {
             stream,
             consumer,
             config,

@@ -7,8 +7,8 @@ use hivemind_core::wire::codec;
 use hivemind_node::NodeName;
 use hivemind_node::http::document;
 use hivemind_node::http::model::{
-    ApiErrorKind, Config, ConfigDetail, Configs, EventPage, Member, MemberState, Members,
-    Neighborhoods, NewCredential, NewToken, Phase, Readiness, SectionContent, ServiceInstance,
+    ApiErrorKind, Config, ConfigDetail, Configs, EventPage, ListedInstance, Member, MemberState,
+    Members, Neighborhoods, NewCredential, NewToken, Phase, Readiness, SectionContent,
     ServiceStatus, Services, Status, Voters, VotingStatus,
 };
 use hivemind_node::runs::{RunSpec, SigningKey};
@@ -567,21 +567,12 @@ async fn the_api_returns_the_state_of_the_cluster() {
     );
 
     let services: Services = get(at, "/api/v1/services").await.json();
-    let web = ServiceInstance {
-        name: "web".to_owned(),
-        host: "web1".to_owned(),
-        member_id: Some(member.id.clone()),
-        port: 80,
-        address: Some("10.0.0.1:80".parse().unwrap()),
-        tags: vec!["v1".to_owned()],
-        addresses,
-        state: MemberState::Reachable,
-        status: ServiceStatus::Unchecked,
-        output: String::new(),
-        weight: 1,
-        served: true,
-        registered: None,
-    };
+    let web: ListedInstance = serde_json::from_value(serde_json::json!({
+        "name": "web", "host": "web1", "member_id": member.id, "port": 80, "address": "10.0.0.1:80",
+        "tags": ["v1"], "addresses": addresses, "state": "reachable", "status": "unchecked",
+        "weight": 1, "served": true, "id": "web:80", "all_tags": ["v1"], "meta": {}, "checks": {},
+    }))
+    .unwrap();
     assert_eq!((services.services, services.next), (vec![web], None));
 
     let neighborhoods: Neighborhoods = get(at, "/api/v1/neighborhoods").await.json();

@@ -1,7 +1,8 @@
 //! Tests of webhooks with real receivers.
 
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
-    ClientError, ConsumerConfig, RegionCommand, RegionError, StreamName, StreamStatus,
+    ClientError, ConsumerConfig, Refusal, StreamName,
 };
 use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpSettings};
@@ -98,18 +99,8 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
         ApiErrorKind::NotFound
     );
     let consumers = cluster.voter.handle().region("global");
-    let streams: Vec<StreamStatus> = match consumers
-        .ask(
-            &hivemind_node::client::RegionQuery::Streams,
-            Default::default(),
-        )
-        .await
-        .unwrap()
-    {
-        hivemind_node::client::RegionAnswer::Streams(streams) => streams,
-        answer => panic!("{answer:?}"),
-    };
-    let registry = streams
+    let streams = consumers.read(requests::Streams {}, Default::default()).await.unwrap();
+let registry = streams
         .iter()
         .find(|stream| stream.name == StreamName::new("registry").unwrap())
         .unwrap();
@@ -122,7 +113,7 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     let mut receiver = Receiver::start(|_| None).await;
     receiver.register(&cluster, "/app/dm/web-hooks", "a").await;
     let region = cluster.voter.handle().region("global");
-    let query = hivemind_node::client::RegionQuery::Consumers {
+    let query = requests::Consumers {
         stream: StreamName::new("registry").unwrap(),
     };
     // A new region takes up its features a moment after its start. An earlier consumer then needs
@@ -136,11 +127,8 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     let revision = put_app(&cluster, "dm", 0).await;
     assert_eq!(receiver.next().await.revision(), revision);
     // The attempt lasts until the receiver responds.
-    let answer = region.ask(&query, Default::default()).await.unwrap();
-    let hivemind_node::client::RegionAnswer::Consumers(consumers) = answer else {
-        panic!("{answer:?}")
-    };
-    assert_eq!(
+    let consumers = region.read(query, Default::default()).await.unwrap();
+assert_eq!(
         (consumers[0].pending, consumers[0].lag > 0),
         (0, true),
         "the change is not fetched yet"
@@ -350,14 +338,14 @@ async fn a_hook_does_not_continue_without_its_lost_secret() {
     // An application with the client library can replace it.
     let region = cluster.voter.handle().region("global");
     region
-        .change(&RegionCommand::DeleteConsumer {
+        .propose(requests::DeleteConsumer {
             stream: stream.clone(),
             consumer: consumer.clone(),
         })
         .await
         .unwrap();
     region
-        .change(&RegionCommand::ConfigureConsumer {
+        .propose(requests::ConfigureConsumer {
             stream,
             consumer,
             config: ConsumerConfig::default(),
@@ -502,13 +490,13 @@ async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
         let region = cluster.voter.handle().region("global");
         let stream = StreamName::new("registry").unwrap();
         let consumer = StreamName::new(&format!("c{number}")).unwrap();
-        let command = RegionCommand::ConfigureConsumer {
+        let command = requests::ConfigureConsumer {
             stream,
             consumer,
             config: ConsumerConfig::default(),
             start: None,
         };
-        async move { region.change(&command).await }
+        async move { region.propose(command).await }
     };
     for numbers in Vec::from_iter(1..10_000).chunks(100) {
         let created: JoinSet<_> = numbers.iter().copied().map(create_consumer).collect();
@@ -520,7 +508,7 @@ async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
     assert!(
         matches!(
             refused,
-            Err(ClientError::Refused(RegionError::TooMany {
+            Err(ClientError::Refused(Refusal::TooMany {
                 limit: 10_000,
                 ..
             }))

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     ApiErrorKind, ClientError, ConsumerConfig, HttpClient, HttpSettings, Lost, NewRecord,
-    RegionClient, RegionCommand, Revision, StreamConfig, StreamName, Subject,
+    RegionClient, Revision, StreamConfig, StreamName, Subject,
 };
 use hivemind_node::http::{HttpListener, HttpServer};
 use hivemind_node::runs::{
@@ -116,20 +117,20 @@ async fn typed_values_and_renewals_work_in_any_table() {
             ..NewRecord::new(subject.clone(), "1".into())
         };
         let revision = own.write(&name("own"), vec![brief]).await.unwrap().first;
-        let renew = |revision| RegionCommand::Renew {
+        let renew = |revision| requests::Renew {
             stream: name("own"),
             subject: subject.clone(),
             revision,
             lifetime_ms: 3_600_000,
         };
-        own.change(&renew(revision)).await.unwrap();
+        own.propose(renew(revision)).await.unwrap();
         let renewed = own.get("brief").await.unwrap().unwrap();
         assert!(
             renewed.revision == revision
                 && renewed.expires.unwrap().0 >= renewed.time.0 + 3_600_000
         );
         assert_eq!(
-            own.change(&renew(Revision(1))).await.unwrap_err().kind(),
+            own.propose(renew(Revision(1))).await.unwrap_err().kind(),
             ApiErrorKind::Changed
         );
     }
@@ -319,7 +320,7 @@ async fn a_worker_keeps_its_record_beyond_the_timeout() {
                 ..ConsumerConfig::default()
             };
             client
-                .change(&RegionCommand::ConfigureConsumer {
+                .propose(requests::ConfigureConsumer {
                     stream: name(stream),
                     consumer: name(consumer),
                     config,
@@ -363,7 +364,7 @@ async fn a_dropped_worker_returns_its_record_and_only_a_panic_costs_an_attempt()
             ..ConsumerConfig::default()
         };
         client
-            .change(&RegionCommand::ConfigureConsumer {
+            .propose(requests::ConfigureConsumer {
                 stream: name(stream),
                 consumer: name("all"),
                 config,
@@ -409,7 +410,7 @@ async fn waiting_readers_write_only_to_take_a_record() {
             .unwrap();
         let config = ConsumerConfig::default();
         client
-            .change(&RegionCommand::ConfigureConsumer {
+            .propose(requests::ConfigureConsumer {
                 stream: name(stream),
                 consumer: name("all"),
                 config,

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hivemind_node::client::{
-    ClientError, Consistency, NewRecord, RegionClient, RegionError, Revision, StreamName, Subject,
+    ClientError, Consistency, NewRecord, RegionClient, Refusal, Revision, StreamName, Subject,
 };
 use hivemind_node::testing::TestCluster;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
@@ -75,7 +75,7 @@ impl Client {
                     |_| Response::Written,
                 ))
             }
-            Err(ClientError::Refused(RegionError::Conflict { subject, .. })) => {
+            Err(ClientError::Refused(Refusal::Conflict { subject, .. })) => {
                 assert_eq!(subject, self.subject(key));
                 Ok(Response::Conflict)
             }

@@ -5,16 +5,16 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use hivemind_client::later::LaterCommand;
+use hivemind_client::internal::{ApiNode, DatedReply, Link, Operation, Query, Reply};
 use hivemind_client::{Answered, BoxFuture, Changed, NodeAccess, NodeSide as _};
 use hivemind_core::wire::access::{Label, PresentedSecret};
 use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_node::Timing;
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
-    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, RegionCommand,
-    RegionError, RegionQuery, RegionResult, Revision, Settlement, StreamConfig, StreamName,
+    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, Refusal, Revision, Settlement, StreamConfig, StreamName,
     Subject, SubjectFilter,
 };
 use hivemind_node::testing::{TestCluster, TestClusterOptions, Views};
@@ -321,7 +321,7 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
         ..StreamConfig::table()
     };
     client
-        .change(&RegionCommand::ConfigureStream {
+        .propose(requests::ConfigureStream {
             stream: name("kv"),
             config,
             is_new: false,
@@ -398,30 +398,30 @@ async fn two_readers_share_a_consumer() {
     let cluster = TestCluster::start(4).await.unwrap();
     let client = region(&cluster, "node4");
     let config = StreamConfig::log(None);
-    let create = RegionCommand::ConfigureStream {
+    let create = requests::ConfigureStream {
         stream: name("orders"),
         config,
         is_new: true,
     };
-    within("a new stream", client.change(&create))
+    within("a new stream", client.propose(create.clone()))
         .await
         .unwrap();
     assert_eq!(
-        client.change(&create).await,
-        Err(ClientError::Refused(RegionError::StreamExists {
+        client.propose(create.clone()).await,
+        Err(ClientError::Refused(Refusal::StreamExists {
             stream: name("orders")
         }))
     );
     let stream = name("orders");
     let consumer = name("billing");
     let config = ConsumerConfig::default();
-    let create = RegionCommand::ConfigureConsumer {
+    let create = requests::ConfigureConsumer {
         stream,
         consumer,
         config,
         start: None,
     };
-    within("a new consumer", client.change(&create))
+    within("a new consumer", client.propose(create.clone()))
         .await
         .unwrap();
 
@@ -510,7 +510,7 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
     within("the first read", other.get("settings/colour"))
         .await
         .unwrap();
-    let colour = RegionQuery::Newest {
+    let colour = Query::Newest {
         stream: kv.clone(),
         filter: SubjectFilter::new("settings/colour").unwrap(),
         prefix: String::new(),
@@ -565,7 +565,7 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
         let found = loop {
             let found = within(
                 "a read without voters",
-                client.records(&colour, Consistency::Stale),
+                client.page(&colour, Consistency::Stale),
             )
             .await
             .unwrap();
@@ -576,7 +576,7 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         };
         assert_eq!(&*found.records[0].body, b"red");
-        let all = RegionQuery::Newest {
+        let all = Query::Newest {
             stream: kv.clone(),
             filter: SubjectFilter::all(),
             prefix: String::new(),
@@ -585,7 +585,7 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
         };
         assert_eq!(
             client
-                .records(&all, Consistency::Stale)
+                .page(&all, Consistency::Stale)
                 .await
                 .unwrap()
                 .records
@@ -593,14 +593,14 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
             1_501
         );
         assert_eq!(
-            client.records(&colour, Consistency::Latest).await,
+            client.page(&colour, Consistency::Latest).await,
             Err(ClientError::Unavailable)
         );
         assert_eq!(
             client
                 .clone()
                 .with_credential(&credential)
-                .records(&colour, Consistency::Stale)
+                .page(&colour, Consistency::Stale)
                 .await
                 .unwrap(),
             found
@@ -609,10 +609,10 @@ async fn a_node_answers_from_its_copy_while_no_voter_answers() {
             let refused = client
                 .clone()
                 .with_credential(secret)
-                .records(&colour, Consistency::Stale)
+                .page(&colour, Consistency::Stale)
                 .await;
             assert!(
-                matches!(refused, Err(ClientError::Refused(RegionError::Denied(_)))),
+                matches!(refused, Err(ClientError::Refused(Refusal::Denied(_)))),
                 "{refused:?}"
             );
         }
@@ -653,36 +653,28 @@ struct CountedTrips {
     trips: AtomicUsize,
 }
 
+impl Link for CountedTrips {
+fn send_operation<'a>(&'a self, client: &'a RegionClient, operation: &'a Operation, retries_unknown: bool) -> BoxFuture<'a, Result<Reply, ClientError>> {
+self.trips.fetch_add(1, Relaxed);
+self.node.send_operation(client, operation, retries_unknown)
+}
+
+fn send_query<'a>(&'a self, client: &'a RegionClient, query: &'a Query, consistency: Consistency) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
+self.trips.fetch_add(1, Relaxed);
+self.node.send_query(client, query, consistency)
+}
+}
+
 impl NodeAccess for CountedTrips {
-    fn change<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: &'a RegionCommand,
-    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        self.trips.fetch_add(1, Relaxed);
-        NodeAccess::change(&self.node, client, command)
-    }
+fn queue<'a>(&'a self, client: &'a RegionClient, stream: &'a StreamName, records: &'a [NewRecord], key: Option<&'a str>) -> BoxFuture<'a, Result<(), ClientError>> {
+NodeAccess::queue(&self.node, client, stream, records, key)
+}
 
-    fn fetch<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        command: &'a RegionCommand,
-    ) -> BoxFuture<'a, Result<Changed, ClientError>> {
-        self.trips.fetch_add(1, Relaxed);
-        self.node.fetch(client, command)
-    }
+fn api_node(&self) -> &dyn ApiNode {
+&self.node
+}
 
-    fn answer<'a>(
-        &'a self,
-        client: &'a RegionClient,
-        query: &'a RegionQuery,
-        consistency: Consistency,
-    ) -> BoxFuture<'a, Result<Answered, ClientError>> {
-        self.trips.fetch_add(1, Relaxed);
-        self.node.answer(client, query, consistency)
-    }
-
-    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
+fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
         self.node.label_of(secret)
     }
 
@@ -695,29 +687,14 @@ impl NodeAccess for CountedTrips {
 async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
     let cluster = TestCluster::start(4).await.unwrap();
     let client = region(&cluster, "node1");
-    let create = RegionCommand::ConfigureStream {
+    let create = requests::ConfigureStream {
         stream: name("orders"),
         config: StreamConfig::log(None),
         is_new: true,
     };
-    within("a new stream", client.change(&create))
+    within("a new stream", client.propose(create.clone()))
         .await
         .unwrap();
-    let upgraded = async {
-        let keep_versions = LaterCommand::KeepVersions {
-            stream: name("kv"),
-            versions: 1,
-        };
-        while hivemind_runtime::propose_later(
-            cluster.node("node1").unwrap(),
-            &client,
-            &keep_versions,
-        )
-        .await
-        .is_err()
-        {}
-    };
-    within("the region uses the features", upgraded).await;
     // Only three of the large ones fit in a response.
     let bodies: Vec<String> = (0..10)
         .map(|number| {
@@ -741,7 +718,7 @@ async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
         let config = ConsumerConfig::default();
         within(
             "a consumer",
-            client.change(&RegionCommand::ConfigureConsumer {
+            client.propose(requests::ConfigureConsumer {
                 stream,
                 consumer,
                 config,

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use hivemind_api::model::{RegionReport, VoterReport};
+use hivemind_api::model::{Region, Voters};
 use hivemind_node::http::model::{Problems, Status, VotingStatus};
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
@@ -27,9 +27,8 @@ pub(crate) fn three_voters() -> Vec<(Host, Process)> {
 }
 
 pub(crate) fn wait_for_three_voters(host: &Host) {
-    host.poll(&["voters"], |report: &VoterReport| {
+    host.poll(&["voters"], |report: &Voters| {
         let voters = report
-            .list
             .voters
             .iter()
             .filter(|voter| voter.voting_status == VotingStatus::Voter);
@@ -100,7 +99,7 @@ fn a_sole_voter_serves_what_is_left_of_its_log_and_reports_the_loss() {
     daemon.stop();
     damage_log(&host, "groups/raft");
     let _daemon = host.start_daemon();
-    host.poll(&["voters"], |report: &VoterReport| {
+    host.poll(&["voters"], |report: &Voters| {
         report.groups.iter().all(|group| group.has_quorum)
     });
     assert_eq!(host.hivemind(&["kv", "get", "kept"]).success(), "1");
@@ -123,16 +122,16 @@ fn a_sole_voter_without_its_log_is_not_shown_as_a_voter() {
     daemon.stop();
     fs::remove_dir_all(host.path("data/groups/raft")).unwrap();
     let _daemon = host.start_daemon();
-    let report: VoterReport = host.hivemind(&["voters", "--json"]).json();
+    let report: Voters = host.hivemind(&["voters", "--json"]).json();
     assert_eq!(
-        report.list.voters[0].voting_status,
+        report.voters[0].voting_status,
         VotingStatus::Learner,
         "{report:?}"
     );
-    let global: RegionReport = host
+    let global: Region = host
         .hivemind(&["region", "show", "global", "--json"])
         .json();
-    assert!(!global.region.hosts[0].voter && !global.group.unwrap().has_quorum);
+    assert!(!global.hosts[0].voter && !global.group.unwrap().has_quorum);
     assert_eq!(damaged_folders(&host).len(), 1);
 }
 
@@ -160,7 +159,7 @@ fn a_voter_can_stop_only_while_the_others_are_a_majority() {
         ["eu1", "eu2", "eu3"].map(|name| can_stop(first, name)),
         [1, 1, 0]
     );
-    let report: VoterReport = first.hivemind(&["voters", "--json"]).json();
+    let report: Voters = first.hivemind(&["voters", "--json"]).json();
     assert!(
         report
             .groups

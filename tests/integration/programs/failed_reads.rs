@@ -5,8 +5,8 @@ use hivemind_test_support::host::Host;
 use crate::backup_files::tool;
 use crate::faulty_proxy::{FaultyProxy, problem, response};
 
-/// Commands, each with a part of a request that older nodes do not know.
-const NEWER_REQUESTS: [(&str, &str); 5] = [
+/// Commands, each with a part of a request that adds to their output.
+const FURTHER_REQUESTS: [(&str, &str); 5] = [
     ("members", "/failed"),
     ("services", "down=true"),
     ("stream show orders", "/protection"),
@@ -15,7 +15,7 @@ const NEWER_REQUESTS: [(&str, &str); 5] = [
 ];
 
 #[test]
-fn only_an_older_node_may_leave_a_question_unanswered() {
+fn a_failed_read_fails_the_command() {
     let (host, _daemon) = Host::first_voter();
     for line in ["stream create orders", "kv set a 1", "kv set a 2"] {
         tool(&host, line).success();
@@ -26,9 +26,8 @@ fn only_an_older_node_may_leave_a_question_unanswered() {
         })
         .tool(&host, line)
     };
-    for (line, part) in NEWER_REQUESTS {
+    for (line, part) in FURTHER_REQUESTS {
         for (status, name, exit_status) in [
-            (404, "no-route", 0),
             (401, "unauthorized", 1),
             (403, "forbidden", 1),
             (503, "no-quorum", 3),

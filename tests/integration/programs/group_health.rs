@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use hivemind_api::model::{RegionReport, Regions, VoterCopyState, VoterGroup};
+use hivemind_api::model::{Region, Regions, VoterCopyState, VoterGroup};
 use hivemind_node::http::model::Problems;
 use hivemind_test_support::content::Content;
 use hivemind_test_support::for_each_content;
@@ -13,7 +13,7 @@ use hivemind_test_support::wait::until;
 for_each_content!(a_host_can_stop_or_leave_only_while_the_other_copies_work);
 
 fn wait_for_group(voter: &Host, condition: impl Fn(&VoterGroup) -> bool) {
-    voter.poll(&["region", "show", "eu"], |report: &RegionReport| {
+    voter.poll(&["region", "show", "eu"], |report: &Region| {
         report.group.as_ref().is_some_and(&condition)
     });
 }

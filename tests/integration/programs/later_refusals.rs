@@ -9,12 +9,7 @@ use std::{fs, thread};
 
 use clap::CommandFactory as _;
 use hivemind_api::model::{ApiErrorKind, LOST_RECORDS};
-use hivemind_client::{
-    Answered, BoxFuture, Changed, ClientError, Consistency, HttpClient, HttpSettings, NewRecord,
-    NodeAccess, NodeSide as _, RegionClient, RegionCommand, RegionError, RegionQuery, RegionResult,
-    StreamName, Subject,
-};
-use hivemind_core::wire::access::PresentedSecret;
+use hivemind_client::{ClientError, HttpClient, HttpSettings, NewRecord, StreamName, Subject};
 use hivemind_node::cli::Cli;
 use hivemind_test_support::host::Host;
 use serde_json::Value;
@@ -263,75 +258,3 @@ async fn check_http_client(host: &Host) {
     );
 }
 
-/// An embedded node that loses the response to its first change, and refuses all else.
-#[derive(Debug)]
-struct RefusingNode {
-    has_lost: AtomicBool,
-    refusal: ClientError,
-}
-
-impl NodeAccess for RefusingNode {
-    fn change<'a>(
-        &'a self,
-        _: &'a RegionClient,
-        _: &'a RegionCommand,
-    ) -> BoxFuture<'a, Result<RegionResult, ClientError>> {
-        let error = if self.has_lost.swap(true, Ordering::Relaxed) {
-            self.refusal.clone()
-        } else {
-            ClientError::OutcomeUnknown
-        };
-        Box::pin(async { Err(error) })
-    }
-
-    fn fetch<'a>(
-        &'a self,
-        _: &'a RegionClient,
-        _: &'a RegionCommand,
-    ) -> BoxFuture<'a, Result<Changed, ClientError>> {
-        Box::pin(async { Err(self.refusal.clone()) })
-    }
-
-    fn answer<'a>(
-        &'a self,
-        _: &'a RegionClient,
-        _: &'a RegionQuery,
-        _: Consistency,
-    ) -> BoxFuture<'a, Result<Answered, ClientError>> {
-        Box::pin(async { Err(self.refusal.clone()) })
-    }
-
-    fn label_of(&self, _: &PresentedSecret) -> Option<Arc<str>> {
-        None
-    }
-
-    fn is_running(&self) -> bool {
-        true
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_embedded_client_reports_an_unknown_outcome_whatever_refusal_follows() {
-    let no_stream = RegionError::NoSuchStream {
-        stream: StreamName::new("kv").unwrap(),
-    };
-    for refusal in [
-        ClientError::Busy,
-        ClientError::Unavailable,
-        ClientError::NoDiskSpace,
-        ClientError::Unsupported,
-        no_stream.into(),
-    ] {
-        let node = Arc::new(RefusingNode {
-            has_lost: AtomicBool::new(false),
-            refusal: refusal.clone(),
-        });
-        let client = RegionClient::of_node(node, "global", "test".into());
-        assert_eq!(client.put("a", "1").await, Err(ClientError::OutcomeUnknown));
-        assert_eq!(
-            client.put("a", "1").await,
-            Err(refusal),
-            "the next request is not in doubt"
-        );
-    }
-}

@@ -1,6 +1,6 @@
 //! Services that applications register over HTTP, as clients of the cluster find them.
 
-use hivemind_node::http::model::{Problems, ServiceInstance, Services};
+use hivemind_node::http::model::{ListedInstance, Problems, Services};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::process::Process;
@@ -70,7 +70,7 @@ fn dns_servers_answer_with_registered_services_after_all_voters_are_gone() {
 
     let services: Services = dns.hivemind(&["services", "--json"]).json();
     let [
-        ServiceInstance {
+        ListedInstance {
             name,
             host,
             port: 5432,

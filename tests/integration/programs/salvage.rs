@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_api::model::{
-    ApiErrorBody, Fetched, Losses, RecordPage, RegionReport, Salvaged, VoterCopyState, WithProgress,
+    ApiErrorBody, Fetched, Losses, RecordPage, Region, RegionDetail, Salvaged, VoterCopyState,
 };
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port, send, try_send};
@@ -301,7 +301,7 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
     flip_bit(&file, offset);
     damage(&[first, &voters[1].0]);
     let show = ["region", "show", "global"];
-    let shown = first.poll(&show, |shown: &WithProgress<RegionReport>| {
+    let shown = first.poll(&show, |shown: &RegionDetail| {
         shown
             .progress
             .iter()
@@ -310,12 +310,12 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
             == 2
     });
     assert!(
-        shown.report.region.hosts.iter().all(|host| host.voter),
+        shown.region.hosts.iter().all(|host| host.voter),
         "{shown:?}"
     );
     assert!(
         shown
-            .report
+            .region
             .group
             .unwrap()
             .copies
@@ -329,7 +329,7 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
     wait_for_loss(first, "kv");
     // No replica is better than another one now.
     wait_for_three_voters(first);
-    first.poll(&show, |shown: &WithProgress<RegionReport>| {
+    first.poll(&show, |shown: &RegionDetail| {
         shown
             .progress
             .iter()
@@ -355,9 +355,7 @@ fn a_key_is_given_up_only_after_every_voter_has_answered() {
     for verb in ["get", "rollback"] {
         assert_eq!(third.hivemind(&["kv", verb, "a"]).status, 1);
     }
-    first.poll(&show, |shown: &WithProgress<RegionReport>| {
-        shown.progress.is_empty()
-    });
+    first.poll(&show, |shown: &RegionDetail| shown.progress.is_empty());
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use hivemind_node::http::model::{Problems, ServiceInstance, ServiceStatus, Services};
+use hivemind_node::http::model::{ListedInstance, Problems, ServiceStatus, Services};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;
@@ -26,7 +26,7 @@ fn host_with_dns(dns_port: u16) -> Host {
     host
 }
 
-fn service(host: &Host, name: &str) -> Option<ServiceInstance> {
+fn service(host: &Host, name: &str) -> Option<ListedInstance> {
     let services: Services = host.hivemind(&["services", "--json"]).json();
     services
         .services
@@ -34,7 +34,7 @@ fn service(host: &Host, name: &str) -> Option<ServiceInstance> {
         .find(|service| service.name == name)
 }
 
-fn wait_for_status(host: &Host, name: &str, expected: ServiceStatus) -> ServiceInstance {
+fn wait_for_status(host: &Host, name: &str, expected: ServiceStatus) -> ListedInstance {
     let find = || service(host, name).filter(|service| service.status == expected);
     wait::until(
         || format!("{expected:?}, not {:?}", service(host, name)),

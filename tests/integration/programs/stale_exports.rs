@@ -1,6 +1,6 @@
 //! `hivemind kv export` of a region without a quorum.
 
-use hivemind_api::model::RegionReport;
+use hivemind_api::model::Region;
 use hivemind_test_support::host::{Host, try_send};
 use hivemind_test_support::wait::until;
 use serde_json::Value;
@@ -36,7 +36,7 @@ fn statuses_on_last_host(join_options: &[&str]) -> [i32; 2] {
     let [_last_daemon, second_daemon, third_daemon] = hosts.each_ref().map(Host::start_daemon);
     let last = &hosts[0];
     tool(&voter, "region create eu").success();
-    last.poll(&["region", "show", "eu"], |report: &RegionReport| {
+    last.poll(&["region", "show", "eu"], |report: &Region| {
         report
             .group
             .as_ref()

@@ -3,7 +3,7 @@
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt};
 use std::process::{ChildStderr, ChildStdout};
 
-use hivemind_node::http::model::ServiceInstance;
+use hivemind_node::http::model::ListedInstance;
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::{PipeLines, Process};
@@ -179,7 +179,7 @@ fn changes_are_printed_as_json_lines_and_members_can_be_watched() {
     let (host, _daemon) = start_host(&[80]);
     let mut watcher = Watcher::start(&host, &["services"]);
     let first = watcher.next_change();
-    let service: ServiceInstance = serde_json::from_value(first["service"].clone()).unwrap();
+    let service: ListedInstance = serde_json::from_value(first["service"].clone()).unwrap();
     assert_eq!(
         (service.host.as_str(), service.port, service.served),
         ("eu1", 80, true)

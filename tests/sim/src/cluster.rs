@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, Position, RequestId, Seq};
 use hivemind_core::machine::{HaltReason, Reply, Status};
-use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_core::settings::Settings;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
@@ -16,7 +15,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
 use hivemind_records::internal::{self, Refusal, released};
-use hivemind_sections::internal::PortProbes;
+use hivemind_sections::PortProbes;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::fault_profile::FaultProfile;
@@ -310,37 +309,7 @@ impl SimCluster {
         }
     }
 
-    /// [`SimCluster::use_region`] with the released types of a change, for the stories that also
-    /// run against the public API of real nodes.
-    ///
-    /// # Errors
-    /// As [`SimCluster::use_region`].
-    pub fn change_region(
-        &mut self,
-        name: &str,
-        command: RegionCommand,
-    ) -> Result<RegionResult, SimClusterError> {
-        let reply = self.use_region(name, &RegionRequest::Change(command.into()))?;
-        let (result, _) = released::to_result(reply).expect("the result has a released shape");
-        Ok(result)
-    }
 
-    /// Like [`SimCluster::change_region`], for a linearizable query.
-    ///
-    /// # Errors
-    /// As [`SimCluster::use_region`].
-    pub fn ask_region(
-        &mut self,
-        name: &str,
-        query: RegionQuery,
-    ) -> Result<RegionAnswer, SimClusterError> {
-        let request = RegionRequest::Ask {
-            query: query.into(),
-            is_linearizable: true,
-        };
-        let reply = self.use_region(name, &request)?;
-        Ok(released::to_answer(reply).expect("the answer has a released shape"))
-    }
 
     /// Lets time pass until `is_met` returns true for the views of all running nodes. `condition`
     /// describes it for errors.

@@ -18,7 +18,7 @@ use hivemind_core::time::Time;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::site::{Location, SiteName};
-use hivemind_sections::internal::{RemoteServices, used_part};
+use hivemind_sections::{RemoteServices, used_part};
 
 use crate::byzantine_member::ByzantineMember;
 use crate::checkers::opened_on;

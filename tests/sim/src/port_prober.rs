@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
-use hivemind_sections::internal::{PortProbe, PortProbes, PortState, ProbePlanner, ProbeSchedule};
+use hivemind_sections::{PortProbe, PortProbes, PortState, ProbePlanner, ProbeSchedule};
 
 #[derive(Default)]
 pub(crate) struct PortProber {

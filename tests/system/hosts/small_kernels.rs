@@ -18,7 +18,7 @@ fn with_ipv6_disabled_the_api_falls_back_to_the_loopback_address_of_ipv4() {
 }
 
 #[test]
-fn a_credential_is_sent_without_the_socket_table_of_ipv6_but_not_without_any_table() {
+fn a_credential_is_sent_without_proc() {
     let network = VirtualNetwork::new();
     let host = Host::in_network(&network, 1, Family::V4);
     host.set_up(&["init"]).success();
@@ -30,14 +30,10 @@ fn a_credential_is_sent_without_the_socket_table_of_ipv6_but_not_without_any_tab
             .success(),
     )
     .unwrap();
-    let table = host.path("tcp");
-    fs::write(&table, host.namespaces.sh("cat /proc/self/net/tcp")).unwrap();
 
     let mut client = Host::new();
     client.namespaces = host.namespaces.with_own_mounts();
-    client
-        .namespaces
-        .sh("mount -t tmpfs none /proc; mkdir -p /proc/self/net");
+    client.namespaces.sh("mount -t tmpfs none /proc");
     let status = [
         "status",
         "--endpoint",
@@ -45,15 +41,6 @@ fn a_credential_is_sent_without_the_socket_table_of_ipv6_but_not_without_any_tab
         "--credential-file",
         credential.to_str().unwrap(),
     ];
-    let refused = client.hivemind(&status);
-    assert!(
-        refused.status != 0 && refused.stderr.contains("/proc/self/net/tcp"),
-        "{refused:?}"
-    );
-
-    client
-        .namespaces
-        .sh(&format!("cp {} /proc/self/net/tcp", table.display()));
     client.hivemind(&status).success();
 }
 

@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use hivemind_client::internal::{ConsumerStatus, FailedRecord, Query};
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     Consistency, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
-    Record, RegionAnswer, RegionClient, RegionCommand, RegionQuery, Revision, Settlement,
+    Record, RegionClient, Revision, Settlement,
     StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_test_support::daemon_host::Host;
@@ -41,7 +43,7 @@ pub(crate) struct Content {
     /// With former values and deletions.
     table: Vec<Record>,
     log: Vec<Record>,
-    consumer: [RegionAnswer; 2],
+    consumer: (Vec<ConsumerStatus>, Vec<FailedRecord>),
 }
 
 fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
@@ -88,7 +90,7 @@ pub(crate) fn fill(host: &Host) -> Result<Content> {
                 ..StreamConfig::log(None)
             };
             client
-                .change(&RegionCommand::ConfigureStream {
+                .propose(requests::ConfigureStream {
                     stream,
                     config,
                     is_new: true,
@@ -142,7 +144,7 @@ pub(crate) fn fill(host: &Host) -> Result<Content> {
             ..ConsumerConfig::default()
         };
         client
-            .change(&RegionCommand::ConfigureConsumer {
+            .propose(requests::ConfigureConsumer {
                 stream: log,
                 consumer: StreamName::new(CONSUMER)?,
                 config,
@@ -194,14 +196,14 @@ impl Content {
             let mut records = Vec::new();
             let mut from = ReadStart::Oldest;
             loop {
-                let query = RegionQuery::Records {
+                let query = Query::Records {
                     stream: StreamName::new(stream)?,
                     filter: SubjectFilter::all(),
                     from,
                     limit: 1_000,
                     wait: false,
                 };
-                let page = client.records(&query, Consistency::Latest).await?;
+                let page = client.page(&query, Consistency::Latest).await?;
                 records.extend(page.records.into_iter().map(comparable));
                 from = ReadStart::After(page.through);
                 if !page.has_more {
@@ -214,29 +216,27 @@ impl Content {
         while has_more {
             let stream = StreamName::new(TABLE)?;
             let after = keys.last().map(|record| record.subject.clone());
-            let query = RegionQuery::Newest {
+            let query = Query::Newest {
                 stream,
                 filter: SubjectFilter::all(),
                 prefix: String::new(),
                 after,
                 limit: 1_000,
             };
-            let page = client.records(&query, Consistency::Latest).await?;
+            let page = client.page(&query, Consistency::Latest).await?;
             keys.extend(page.records.into_iter().map(comparable));
             has_more = page.has_more;
         }
         let stream = StreamName::new(LOG)?;
         let status = client
-            .ask(
-                &RegionQuery::Consumers {
+            .read(requests::Consumers {
                     stream: stream.clone(),
                 },
                 Consistency::Latest,
             )
             .await?;
         let failed = client
-            .ask(
-                &RegionQuery::FailedRecords {
+            .read(requests::FailedRecords {
                     stream,
                     consumer: StreamName::new(CONSUMER)?,
                 },
@@ -247,7 +247,7 @@ impl Content {
             keys,
             table: records_of(TABLE).await?,
             log: records_of(LOG).await?,
-            consumer: [status, failed],
+            consumer: (status, failed),
         })
     }
 

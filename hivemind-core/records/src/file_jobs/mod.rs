@@ -128,7 +128,7 @@ impl FileJobs {
             .map(|(error, _)| error)
     }
 
-    /// See [`flush_backlog`](crate::internal::flush_backlog).
+    /// See [`flush_backlog`](crate::flush_backlog).
     pub(crate) fn flush_backlog(&self, streams: &StreamMap) -> u64 {
         match &self.flush {
             Some((_, outcome)) if outcome.get().is_none() => {

@@ -21,7 +21,7 @@ use crate::request::operations::{
 use crate::request::retry::RequestStep;
 use crate::request::runs::RunCommand;
 use crate::request::transaction::Outcome;
-use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, wire};
+use crate::request::{Fetched, Operation, Refusal, Reply, Rules, Written, replay, wire};
 use crate::state::data::RegionData;
 use crate::state::idempotency::Receipt;
 use crate::state::run_table::RunEffects;
@@ -59,8 +59,7 @@ impl Applier<'_> {
     fn decide(&mut self, operation: Operation, now: Timestamp) -> Result<Vec<u8>, Fault> {
         let before = self.data.last_time;
         let within_limits = operation.check_limits();
-        // Voters of released versions count the time of refused operations in this way.
-        if within_limits.is_ok() || operation.rules() > Rules::First {
+        if within_limits.is_ok() || replay::counts_time_if_refused(&operation) {
             self.data.last_time = now;
         }
         within_limits?;

@@ -4,14 +4,14 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::wire::feature::RECORDS_3;
+
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::region::RegionName;
 
 use crate::model::{EVENTS, Record, StreamConfig, StreamName, Subject};
 use crate::request::access::Access;
 use crate::request::error::Fault;
-use crate::request::{Operation, Query, Refusal};
+use crate::request::{Operation, Refusal};
 use crate::stream::map::StreamMap;
 
 /// Whether a host creates the stream with its default limits, or only appends events under its own
@@ -75,19 +75,6 @@ pub(crate) fn own_event(
         .transpose()?)
 }
 
-/// Whether a host asks for its own newest event in a cluster that lacks the feature for
-/// [`Query::OwnEvent`].
-pub(crate) fn replaces_own_event(query: &Query, access: &Access<'_>) -> bool {
-    let Query::Newest { stream, filter, .. } = query else {
-        return false;
-    };
-    let host = access.host().map(NodeName::as_str);
-    stream.as_str() == EVENTS
-        && !access.has_feature(RECORDS_3)
-        && filter
-            .only_subject('.')
-            .is_some_and(|subject| Some(first_token(&subject)) == host)
-}
 
 fn first_token(subject: &Subject) -> &str {
     subject.as_str().split('.').next().unwrap_or_default()

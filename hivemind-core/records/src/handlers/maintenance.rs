@@ -42,23 +42,20 @@ pub(crate) fn due_command(data: &RegionData, time: Timestamp) -> Option<Vec<u8>>
     is_due.then(|| wire::encode_operation(&Operation::Expire {}))
 }
 
-/// Begins the rules of an enabled feature, or frees space.
+/// Begins the next rules that the cluster allows, or frees space.
 pub(crate) fn next_command(
     rules: Rules,
     capacity: &Capacity<'_>,
     has_feature: &dyn Fn(&str) -> bool,
 ) -> Option<Vec<u8>> {
-    let command = match rules {
-        Rules::First => has_feature(feature::RECORDS_2).then_some(Operation::BeginRules {
-            rules: Rules::Versions,
-        }),
-        Rules::Versions if has_feature(feature::SESSIONS) => Some(Operation::BeginRules {
-            rules: Rules::Sessions,
-        }),
-        Rules::Sessions if has_feature(feature::RECORDS_3) => Some(Operation::BeginRules {
-            rules: Rules::Records3,
-        }),
-        Rules::Records3 if has_feature(feature::V0_2_0) => Some(Operation::BeginJobRules {}),
+    let has_passed_gate = || feature::GATED.iter().all(|name| has_feature(name));
+let begin = |rules| Some(Operation::BeginRules { rules });
+let command = match rules {
+Rules::First if has_passed_gate() => begin(Rules::Versions),
+Rules::First => None,
+Rules::Versions if has_passed_gate() => begin(Rules::Sessions),
+Rules::Sessions if has_passed_gate() => begin(Rules::Records3),
+Rules::Records3 if has_feature(feature::V0_2_0) => Some(Operation::BeginJobRules {}),
         _ => capacity
             .excess_history()
             .map(|bytes| Operation::TrimHistory { bytes }),

@@ -72,7 +72,7 @@ fn advice(block_reason: Option<&BlockReason>) -> String {
             format!("its repair waits, because {error}. Check the disk and its free space")
         }
         Some(BlockReason::NeedsFeature) => {
-            "its repair needs the features sessions and records-3: `hivemind features list` shows what they wait for".to_owned()
+            "its repair waits for the upgrade of the cluster: `hivemind features list` shows why".to_owned()
         }
         Some(BlockReason::NotDerivable) => {
             "an index is damaged too, so the host needs a voter with an intact copy. If there is none, see `hivemind restore --help`".to_owned()

@@ -100,7 +100,7 @@ pub struct ConsumerConfig {
     pub max_attempts: u32,
     /// The maximum number of records that are delivered but not settled.
     pub max_pending: u32,
-    /// [`RegionQuery::ReaderSecret`](crate::RegionQuery::ReaderSecret) returns it. The status of a
+    /// Only a query with the `write` permission returns it. The status of a
     /// consumer does not contain it. `None`: an existing consumer keeps its secret.
     pub secret: Option<ReaderSecret>,
 }

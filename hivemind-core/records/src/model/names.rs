@@ -3,7 +3,7 @@
 use smol_str::SmolStr;
 use thiserror::Error;
 
-/// The table for [`RegionQuery::Newest`](crate::RegionQuery::Newest) and the `kv` commands. It
+/// The table for keys and the `kv` commands. It
 /// always exists.
 pub const DEFAULT_TABLE: &str = "kv";
 

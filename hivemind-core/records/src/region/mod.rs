@@ -10,7 +10,7 @@ pub mod fuzzing;
 mod inspection;
 mod query_context;
 pub mod query_queue;
-pub(crate) mod released;
+
 pub mod replicated_data;
 mod replication;
 pub(crate) mod state;

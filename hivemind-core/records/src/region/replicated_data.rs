@@ -72,8 +72,8 @@ pub trait ReplicatedData: Clone + Send + 'static {
         access: &Access<'_>,
     ) -> Option<Vec<u8>>;
 
-    /// Responds to a query that is not a [`ReplicatedData::Query`], for data whose type of queries
-    /// cannot get new variants. It never waits. `None`: the query is invalid.
+    /// Responds to a query that is not a [`ReplicatedData::Query`], for data with several encodings
+    /// of queries. It never waits. `None`: the query is invalid.
     fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
         None
     }
@@ -228,7 +228,6 @@ pub trait ReplicatedData: Clone + Send + 'static {
     }
 
     /// The same with names, so that their texts may change.
-    #[doc(hidden)]
     fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {
         self.problems(name, max_bytes)
             .into_iter()
@@ -248,7 +247,6 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// The data comes from a backup of the cluster, so it lacks all later commands.
     /// [`ReplicatedData::begin_generation`] follows.
-    #[doc(hidden)]
     fn continue_from_backup(&mut self) {}
 
     /// The number of the last change, if the data counts its changes.

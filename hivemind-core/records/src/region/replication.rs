@@ -13,8 +13,8 @@ use crate::handlers::queries::{self, Reader};
 use crate::handlers::{apply_batch, maintenance, problems, results};
 use crate::model::{ReadStart, RegionTopic, Revision};
 use crate::request::access::{Access, AccessRules};
-use crate::request::released::query::RegionQuery;
-use crate::request::{Operation, Query, released, wire};
+
+use crate::request::{Operation, Query, wire};
 use crate::state::snapshot;
 use crate::storage::ReadError;
 
@@ -39,7 +39,7 @@ impl ReplicatedData for RegionState {
     /// A conflict names its key, whose stored form can have a little more than 16 KiB.
     const MAX_RESULT_BYTES: usize = 20 << 10;
 
-    type Query = RegionQuery;
+    type Query = Query;
     type Topic = RegionTopic;
     type EncodeProgress = snapshot::Progress;
 
@@ -123,7 +123,7 @@ impl ReplicatedData for RegionState {
 
     fn answer(
         &self,
-        query: &mut RegionQuery,
+        query: &mut Query,
         may_wait: bool,
         access: &Access<'_>,
     ) -> Option<Vec<u8>> {
@@ -133,19 +133,14 @@ impl ReplicatedData for RegionState {
 
     fn try_answer(
         &self,
-        query: &mut RegionQuery,
+        query: &mut Query,
         may_wait: bool,
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
-        // The released trait keeps a waiting query in its released shape. The reader moves its
-        // position.
-        let mut asked = Query::from(std::mem::replace(query, RegionQuery::Streams));
-        let answer = self.encoded_answer(&mut asked, may_wait, access);
-        *query = released::first_query(asked).expect("a query keeps its kind");
-        answer
-    }
+        self.encoded_answer(query, may_wait, access)
+}
 
-    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
+fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
         self.try_answer_later(query, access).unwrap_or_else(raise)
     }
 
@@ -155,15 +150,15 @@ impl ReplicatedData for RegionState {
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
         match wire::decode_query(query) {
-            Some(mut query) if !released::is_first(&query) => {
+            Some(mut query) if !wire::is_plain(&query) => {
                 self.encoded_answer(&mut query, false, access)
             }
             _ => Ok(None),
         }
     }
 
-    fn skip_through(query: &mut RegionQuery, revision: u64) {
-        if let RegionQuery::Records {
+    fn skip_through(query: &mut Query, revision: u64) {
+        if let Query::Records {
             from: ReadStart::After(position),
             ..
         } = query
@@ -172,8 +167,8 @@ impl ReplicatedData for RegionState {
         }
     }
 
-    fn topics(&self, query: &RegionQuery) -> Vec<RegionTopic> {
-        queries::topics_of(&self.data.streams, &query.clone().into())
+    fn topics(&self, query: &Query) -> Vec<RegionTopic> {
+        queries::topics_of(&self.data.streams, query)
     }
 
     fn topic_key(topic: &RegionTopic) -> Option<u64> {
@@ -265,7 +260,7 @@ impl ReplicatedData for RegionState {
     }
 }
 
-/// For the released calls that cannot return an error. A node uses their `try_` forms.
+/// For the calls that cannot return an error. A node uses their `try_` forms.
 fn raise<T>(error: ReadError) -> T {
     std::panic::resume_unwind(Box::new(error.to_string()))
 }

@@ -101,7 +101,7 @@ pub enum CatchUpStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proof {
     /// It compares digests, and fetches the ranges that differ. The leader needs a
-    /// [`SnapshotSource`](crate::internal::SnapshotSource).
+    /// [`SnapshotSource`](crate::SnapshotSource).
     Digests,
     /// It fetches them all, and compares each. Released versions support that.
     Records,

@@ -24,7 +24,7 @@ use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
-use hivemind_types::wire::feature::{FeatureName, V0_1_5};
+use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::run::SignedRun;
@@ -218,8 +218,7 @@ impl Access<'_> {
                 self.is_member(|member| member.performs("nginx") || is_voter(member))
             }
         };
-        // Voters of version 0.1.4 could not decode the name.
-        if is_allowed && self.has_feature(V0_1_5) {
+        if is_allowed {
             Ok(())
         } else {
             Err(self.refusal(Right::Admin, "*", None))
@@ -353,11 +352,6 @@ impl<'a> Access<'a> {
             .is_some_and(|member| !state.restarting().contains_key(&member.node))
     }
 
-    /// Whether the cluster has enabled a feature.
-    pub(crate) fn has_feature(&self, feature: &str) -> bool {
-        self.origin
-            .is_none_or(|(rules, _)| rules.has_feature(feature))
-    }
 
     /// Whether this host has sent the request, with any permissions.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {

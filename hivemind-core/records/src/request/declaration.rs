@@ -18,7 +18,8 @@ pub(crate) enum NeededRight<'a> {
 /// Declares an enum of requests, and a struct for each variant that implements
 /// [`Request`](super::Request).
 ///
-/// `wire` is `released`, or a byte that identifies the request in its enum. The other values can
+/// `wire` is a byte that identifies the request in its enum, or `codec` if that module has its
+/// bytes. Without `rules`, it works under all [`Rules`](super::Rules). The values after `wire` can
 /// use the fields.
 macro_rules! requests {
     (
@@ -27,7 +28,7 @@ macro_rules! requests {
         $(
             $(#[$doc:meta])*
             $Name:ident { $($field:ident: $Type:ty),* $(,)? } -> $Reply:ty {
-                wire: $wire:tt, features: $features:expr, right: $right:expr, retry: $retry:expr $(,)?
+                wire: $wire:tt, $(rules: $rules:expr,)? right: $right:expr, retry: $retry:expr $(,)?
             }
         )*
     ) => {
@@ -40,9 +41,9 @@ macro_rules! requests {
 
         #[allow(unused_variables, reason = "a declaration uses only some of its fields")]
         impl $Kind {
-            /// The features that the cluster needs for it.
-            pub fn features(&self) -> &'static [&'static str] {
-                match self { $($Kind::$Name { $($field),* } => $features,)* }
+            /// The rules that a region needs for it.
+            pub fn rules(&self) -> $crate::request::Rules {
+                match self { $($Kind::$Name { $($field),* } => requests!(@rules $($rules)?),)* }
             }
 
             /// Its rule for retries.
@@ -54,7 +55,7 @@ macro_rules! requests {
                 match self { $($Kind::$Name { $($field),* } => $right,)* }
             }
 
-            /// The marker, its number and its fields. `None` if it has a released shape.
+            /// The marker, its number and its fields. `None` if the codec has its bytes.
             pub(crate) fn encode_numbered(&self, marker: u8) -> Option<Vec<u8>> {
                 match self { $($Kind::$Name { $($field),* } => requests!(@encode $wire, marker, $($field)*),)* }
             }
@@ -90,15 +91,18 @@ macro_rules! requests {
         )*
     };
 
-    (@number released) => { None };
+    (@rules) => { $crate::request::Rules::First };
+    (@rules $rules:expr) => { $rules };
+
+    (@number codec) => { None };
     (@number $number:literal) => { Some($number) };
 
-    (@encode released, $($unused:tt)*) => { None };
+    (@encode codec, $($unused:tt)*) => { None };
     (@encode $number:literal, $marker:ident, $($field:ident)*) => {
         Some(hivemind_types::wire::codec::encode_exact(&([$marker, $number], $($field,)*)))
     };
 
-    (@decode released, $($unused:tt)*) => {};
+    (@decode codec, $($unused:tt)*) => {};
     (@decode $number:literal, $found:ident, $fields:ident, $Kind:ident::$Name:ident, $($field:ident)*) => {
         if $found == $number {
             let ($($field,)*) = hivemind_types::wire::codec::decode::<_, { $crate::model::MAX_COMMAND_BYTES }>($fields).ok()?;
@@ -106,7 +110,7 @@ macro_rules! requests {
         }
     };
 
-    (@reply released, $reply:ident) => { $crate::request::FromReply::from_reply($reply) };
+    (@reply codec, $reply:ident) => { $crate::request::FromReply::from_reply($reply) };
     (@reply $number:literal, $reply:ident) => { $reply.decode() };
 }
 

@@ -18,7 +18,7 @@ pub struct EntryQuery {
     /// For a further page: [`Entries::next`].
     pub after: Option<Subject>,
     /// The revision of the state. If the history does not reach it, the query is refused with
-    /// [`RegionError::Conflict`](crate::RegionError::Conflict). Default: the last.
+    /// [`Refusal::Conflict`](crate::Refusal::Conflict). Default: the last.
     pub at: Option<Revision>,
 }
 

@@ -228,7 +228,12 @@ impl Refusal {
         matches!(self, Refusal::Denied(_) | Refusal::Forbidden(_))
     }
 
-    /// The command is not possible in this stream.
+    /// Whether the request needs records that no voter can read. The caller is not at fault.
+pub fn is_about_lost_records(&self) -> bool {
+matches!(self, Refusal::LostRecords(_))
+}
+
+/// The command is not possible in this stream.
     pub(crate) fn unsuitable(stream: &StreamName, reason: &str) -> Self {
         Refusal::InvalidSubject {
             text: stream.to_string(),

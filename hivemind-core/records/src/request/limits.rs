@@ -1,11 +1,11 @@
 //! The limits of requests that do not depend on the data of a region.
 
 use super::runs::RunError;
-use super::subject_limits::check_bytes;
-use super::{Operation, Query, Refusal, Rules};
+
+use super::{Operation, Refusal};
 use crate::model::{
     ConsumerConfig, Entry, MAX_BODY_BYTES, MAX_VERSIONS, RUNS_STREAM, ReaderSecret, Settlement,
-    StreamConfig, Subject,
+    StreamConfig,
 };
 
 /// The maximum length of the name of an author or reader in bytes.
@@ -24,29 +24,7 @@ pub(crate) fn author_of_reader(reader: &str) -> &str {
 }
 
 impl Operation {
-    /// The rules that a region needs for it.
-    pub(crate) fn rules(&self) -> Rules {
-        if self.check_released_lengths().is_err() {
-            return Rules::Records3;
-        }
-        self.features()
-            .iter()
-            .filter_map(|feature| Rules::of(feature))
-            .max()
-            .unwrap_or(Rules::First)
-    }
 
-    /// Fails if released versions know the operation, but cannot decode its subjects.
-    pub fn check_released_lengths(&self) -> Result<(), Refusal> {
-        match self {
-            Operation::Write { records, .. } => records
-                .iter()
-                .try_for_each(|record| check_bytes(record.subject.as_str())),
-            Operation::Renew { subject, .. } => check_bytes(subject.as_str()),
-            Operation::ConfigureConsumer { config, .. } => check_bytes(config.filter.as_str()),
-            _ => Ok(()),
-        }
-    }
 
     /// Checks the size of each part. The region checks the rest.
     pub(crate) fn check_limits(&self) -> Result<(), Refusal> {
@@ -136,20 +114,3 @@ impl Operation {
     }
 }
 
-impl Query {
-    /// Fails if a voter without the feature `records-3` knows the query, but cannot decode its
-    /// subjects.
-    pub fn check_released_lengths(&self) -> Result<(), Refusal> {
-        match self {
-            Query::Newest { filter, after, .. } => {
-                check_bytes(filter.as_str())?;
-                check_bytes(after.as_ref().map_or("", Subject::as_str))
-            }
-            Query::Records { filter, .. } | Query::ListRuns { filter, .. } => {
-                check_bytes(filter.as_str())
-            }
-            Query::At { query, .. } => query.check_released_lengths(),
-            _ => Ok(()),
-        }
-    }
-}

@@ -1,14 +1,16 @@
 //! What a client can ask of a region.
 //!
 //! [`operations`] and [`queries`] declare each request once. A region responds with a [`Reply`] or
-//! a [`Refusal`]. Only [`wire`] knows their bytes, and only [`released`] their released types.
+//! a [`Refusal`]. Only [`wire`] knows their bytes.
 
 pub mod access;
 pub(crate) mod browse;
 pub(crate) mod declaration;
 pub(crate) mod entries;
 pub(crate) mod error;
-mod features;
+mod codec;
+#[cfg(any(test, feature = "testing"))]
+pub mod layouts;
 pub(crate) mod key_rights;
 pub(crate) mod limits;
 pub(crate) mod operations;
@@ -16,13 +18,14 @@ pub(crate) mod private_logs;
 pub(crate) mod protection;
 pub(crate) mod queries;
 pub(crate) mod queue;
-pub(crate) mod released;
+pub(crate) mod replay;
+mod rules;
 pub(crate) mod reply;
 pub(crate) mod reply_parts;
 pub(crate) mod retry;
 pub(crate) mod runs;
 pub(crate) mod session;
-pub(crate) mod subject_limits;
+
 pub(crate) mod transaction;
 pub(crate) mod untouched_count;
 pub(crate) mod wait_queue;
@@ -30,7 +33,7 @@ pub mod wire;
 
 pub(crate) use self::declaration::NeededRight;
 pub use self::error::{LostRecords, Prohibition, Refusal};
-pub use self::features::Rules;
+pub use self::rules::Rules;
 pub use self::operations::{Operation, OperationRetry};
 pub use self::queries::{Query, QueryRetry};
 pub(crate) use self::reply::FromReply;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::{ConsumerScan, Delivery, Record, Revision, RevisionSet, StreamName, Subject};
 
 /// Records with consecutive revisions.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Written {
     /// The revision of the first one.
     pub first: Revision,
@@ -31,7 +31,7 @@ pub struct Fetched {
 }
 
 /// Part of a stream.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
     /// The selected records.
     pub records: Vec<Arc<Record>>,
@@ -61,7 +61,7 @@ pub struct PageStart {
 }
 
 /// Whether a consumer has records for a reader.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Readiness {
     /// Also set if a fetch would report a gap, or has many records to pass over.
     pub has_records: bool,

@@ -39,7 +39,7 @@ pub struct RequestKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestStep {
     request: RequestKey,
-    /// See [`kind_of`](crate::later::kind_of). A retry may leave out a command, such as the
+    /// See [`kind_of`](crate::wire::kind_of). A retry may leave out a command, such as the
     /// creation of a table, so each kind has its own count.
     kind: u16,
     /// The number of earlier commands of this kind that were not refused.

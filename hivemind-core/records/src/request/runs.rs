@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::RolloutExt as _;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::host_selector::HostDescription;
@@ -13,9 +12,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::access::{Access, AccessError};
-use super::features::{
-    CHUNKS, NONE, ROLLOUT_ORDER, ROLLOUT_ORDER_AND_CHUNKS, ROLLOUTS, TURN_CHANGES,
-};
+use super::Rules;
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.
@@ -203,24 +200,16 @@ pub enum FileRefusal {
 }
 
 impl RunCommand {
-    pub(crate) fn features(&self) -> &'static [&'static str] {
+    pub(crate) fn rules(&self) -> Rules {
         let RunCommand::Send { run, .. } = self else {
-            return NONE;
+            return Rules::First;
         };
         let spec = &run.request.spec;
-        let has_chunks = spec.file.is_some() || spec.keeps_output;
-        match &spec.rollout {
-            Some(rollout) if rollout.needs_v0_1_5() => TURN_CHANGES,
-            Some(rollout) if rollout.replaces || rollout.reboots => {
-                if has_chunks {
-                    ROLLOUT_ORDER_AND_CHUNKS
-                } else {
-                    ROLLOUT_ORDER
-                }
-            }
-            _ if has_chunks => CHUNKS,
-            Some(_) => ROLLOUTS,
-            None => NONE,
+        // Only the snapshots of these rules have files, kept output and changed turns.
+        if spec.file.is_some() || spec.keeps_output || spec.rollout.is_some() {
+            Rules::Records3
+        } else {
+            Rules::First
         }
     }
 

@@ -28,7 +28,7 @@ pub struct Session {
 pub enum SessionCommand {
     /// Creates a session, unless it exists. The tie is that to [`Session::host`].
     Create(SessionId, Session, Option<MemberTie>),
-    /// Starts the TTL again. Refused with [`RegionError::Conflict`](crate::RegionError::Conflict)
+    /// Starts the TTL again. Refused with [`Refusal::Conflict`](crate::Refusal::Conflict)
     /// if the session has ended.
     Renew(SessionId),
     /// Ends those of these sessions that exist.

@@ -2,18 +2,21 @@
 //!
 //! | what | bytes |
 //! |---|---|
-//! | all that version 0.1.2 has | as the module `released` writes them |
-//! | a newer request | 220, the number in its declaration, its fields |
+//! | a request with `wire: codec`, and its reply | see the tables of the module `codec` |
+//! | a request with a number in its declaration | 220, that number, its fields |
 //! | its reply | 220, the declared type |
-//! | a newer refusal | 221, the [`Refusal`] |
+//! | a refusal that the codec lacks | 221, the [`Refusal`] |
 
 use bytes::Bytes;
 use hivemind_types::wire::codec;
 
-pub(crate) use super::released::{encode_outcome, lacks_records, mark_as_repeated};
-pub use super::released::{encode_step, first_result};
+pub use super::codec::operations::encode_step;
+pub(crate) use super::codec::queries::is_plain;
+pub use super::codec::replies::first_result;
+pub(crate) use super::codec::replies::{encode_outcome, lacks_records, mark_as_repeated};
+use super::codec::{MARKER, operations, queries, replies};
 use super::reply::MAX_REPLY_BYTES;
-use super::{Operation, Query, Refusal, Reply, released};
+use super::{Operation, Query, Refusal, Reply};
 
 const NUMBERED: u8 = 220;
 const REFUSAL: u8 = 221;
@@ -30,8 +33,8 @@ pub fn encode_operation(operation: &Operation) -> Vec<u8> {
     }
     let encoded = operation
         .encode_numbered(NUMBERED)
-        .or_else(|| released::encode_operation(operation));
-    encoded.expect("an operation has a number or a released shape")
+        .or_else(|| operations::encode(operation));
+    encoded.expect("an operation has a number or is in the codec")
 }
 
 /// `None`: the bytes are malformed, or of a newer version.
@@ -43,38 +46,39 @@ pub fn decode_operation(bytes: &[u8]) -> Option<Operation> {
 fn decode_with(bytes: &[u8], in_step: fn(&[u8]) -> Option<Operation>) -> Option<Operation> {
     match bytes {
         [NUMBERED, number, fields @ ..] => Operation::decode_numbered(*number, fields),
-        _ => released::decode_operation(bytes, in_step),
+        _ => operations::decode(bytes, in_step),
     }
 }
 
 /// Like [`decode_operation`], but the records of a write borrow their bodies from the command.
 pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
-    released::borrow_write(command)
-        .or_else(|| released::borrow_step(command))
+    operations::borrow_write(command)
+        .or_else(|| operations::borrow_step(command))
         .or_else(|| decode_operation(command))
 }
 
 /// A number that is equal for all encoded operations of one kind.
 pub fn kind_of(command: &[u8]) -> u16 {
     match *command {
-        [NUMBERED, number, ..] => u16::from_be_bytes([NUMBERED, number]),
-        _ => released::later::kind_of(command),
-    }
+        [marker @ (NUMBERED | MARKER), number, ..] => u16::from_be_bytes([marker, number]),
+[number, ..] => number.into(),
+[] => 0,
+}
 }
 
 /// Encodes a query.
 pub fn encode_query(query: &Query) -> Vec<u8> {
     let encoded = query
         .encode_numbered(NUMBERED)
-        .or_else(|| released::encode_query(query));
-    encoded.expect("a query has a number or a released shape")
+        .or_else(|| queries::encode(query));
+    encoded.expect("a query has a number or is in the codec")
 }
 
 /// `None`: the bytes are malformed, or of a newer version.
 pub fn decode_query(bytes: &[u8]) -> Option<Query> {
     match bytes {
         [NUMBERED, number, fields @ ..] => Query::decode_numbered(*number, fields),
-        _ => released::decode_query(bytes),
+        _ => queries::decode(bytes),
     }
 }
 
@@ -93,50 +97,48 @@ pub fn encode_result(result: Result<Reply, Refusal>) -> Vec<u8> {
 
 /// Like [`encode_result`], and appends to a buffer.
 pub(crate) fn encode_result_into(result: Result<Reply, Refusal>, bytes: &mut Vec<u8>) {
-    match encode_newer(&result) {
+    match encode_numbered(&result) {
         Some(newer) => bytes.extend(newer),
-        None => released::encode_result(result, bytes),
+        None => replies::encode_result(result, bytes),
     }
 }
 
 /// `None`: the bytes are malformed, or of a newer version.
 pub fn decode_result(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
-    decode_newer(bytes).or_else(|| released::decode_result(bytes))
+    decode_numbered(bytes).or_else(|| replies::decode_result(bytes))
 }
 
 /// Like [`encode_answer`], for any query that has a number.
 pub(crate) fn encode_numbered_answer(answer: Result<Reply, Refusal>) -> Vec<u8> {
-    // A refusal has the same bytes for all queries that came after the first release.
+    // A refusal has the same bytes for all queries with a marker.
     encode_answer(&Query::Losses {}, answer)
 }
 
 pub(crate) fn encode_answer(query: &Query, answer: Result<Reply, Refusal>) -> Vec<u8> {
-    encode_newer(&answer).unwrap_or_else(|| released::encode_answer(query, answer))
+    encode_numbered(&answer).unwrap_or_else(|| replies::encode_answer(query, answer))
 }
 
 /// `None`: the bytes are malformed, or of a newer version.
 pub fn decode_answer(query: &Query, bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
-    decode_newer(bytes).or_else(|| released::decode_answer(query, bytes))
+    decode_numbered(bytes).or_else(|| replies::decode_answer(query, bytes))
 }
 
-/// `None` if it has a released shape.
-fn encode_newer(reply: &Result<Reply, Refusal>) -> Option<Vec<u8>> {
+/// `None` if the codec has bytes for it.
+fn encode_numbered(reply: &Result<Reply, Refusal>) -> Option<Vec<u8>> {
     match reply {
         Ok(Reply::Encoded(value)) => Some([&[NUMBERED], value.as_slice()].concat()),
-        Err(refusal) => released::to_error(refusal.clone())
-            .err()
-            .map(|newer| codec::encode(&(REFUSAL, newer))),
-        Ok(_) => None,
-    }
+        Err(refusal) if !replies::has_refusal(refusal) => Some(codec::encode(&(REFUSAL, refusal))),
+_ => None,
+}
 }
 
-fn decode_newer(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
+fn decode_numbered(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
     match bytes {
         [NUMBERED, value @ ..] => Some(Ok(Reply::Encoded(value.to_vec()))),
         [REFUSAL, refusal @ ..] => {
             let refusal = codec::decode::<Refusal, MAX_REPLY_BYTES>(refusal).ok()?;
-            // A released refusal has no second encoding.
-            released::to_error(refusal).err().map(Err)
+            // No refusal has two encodings.
+(!replies::has_refusal(&refusal)).then_some(Err(refusal))
         }
         _ => None,
     }

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use hivemind_types::time::Timestamp;
-use hivemind_types::wire::feature::SITES;
+
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::imbl_serde;
 use imbl::OrdMap;
@@ -20,6 +20,7 @@ use crate::model::{
 use crate::request::access::{Access, AccessRules, CredentialTie, MemberTie};
 use crate::request::error::Fault;
 use crate::request::session::{Session, SessionCommand};
+use crate::request::replay::MAX_UNOWNED_SESSIONS;
 use crate::request::{Refusal, Rules};
 use crate::stream::map::StreamMap;
 
@@ -27,8 +28,6 @@ use crate::stream::map::StreamMap;
 /// than are free.
 const MAX_SESSIONS: usize = 100_000;
 
-/// The maximum before sessions had owners. It is part of the released rules.
-const MAX_UNOWNED_SESSIONS: usize = 50_000;
 
 /// The maximum number of sessions that one command ends or ties again.
 const MAX_ENDED: usize = 1_000;
@@ -293,7 +292,7 @@ impl Sessions {
             .filter_map(|(id, tie)| Some((id, rules.renewed(tie)?)))
             .take(MAX_ENDED)
             .collect();
-        (!ties.is_empty() && rules.has_feature(SITES)).then_some(ties)
+        (!ties.is_empty()).then_some(ties)
     }
 
     pub(crate) fn set_ties(&mut self, ties: Vec<(SessionId, MemberTie)>) {

@@ -38,7 +38,7 @@ use crate::model::{
 use crate::request::Refusal;
 use crate::request::error::{Fault, unless_lost};
 use crate::request::queue::QueuedEvent;
-use crate::request::subject_limits::check_short;
+use crate::request::replay::check_short;
 use crate::storage::{FileError, Map, ReadError};
 
 pub(crate) use digest::StreamScan;
@@ -60,7 +60,7 @@ pub(crate) struct Stream {
     pub(super) history: History,
     /// The number of former versions of each key that stay beyond the limits. `None`: the default.
     pub(super) versions: Option<u32>,
-    /// See [`LaterCommand::Upgrade`](crate::later::LaterCommand::Upgrade).
+    /// Whether it has [`Rules::Versions`](crate::Rules::Versions).
     pub(super) is_upgraded: bool,
     /// Whether the limits remove records in [small steps](retention).
     pub(super) is_paced: bool,

@@ -16,10 +16,9 @@ use crate::model::clock_jumps::ClockJumps;
 use crate::model::{Revision, StreamConfig, StreamName, Subject};
 use crate::request::Refusal;
 use crate::request::error::{Fault, unless_lost};
+use crate::request::replay::UNPACED_STEP;
 use crate::storage::ReadError;
 
-/// The maximum number of records in a step without the feature. It is part of the released rules.
-const UNPACED_STEP: usize = 10_000;
 /// The maximum number of records in a paced step.
 const STEP: usize = 8_192;
 /// A deleted key loses all its versions at once. So a table that keeps more than this many has

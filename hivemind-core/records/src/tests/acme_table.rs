@@ -2,7 +2,7 @@
 
 use hivemind_types::testing::fixture::{apply, id, named_member, role, view_of};
 use hivemind_types::wire::event::Event;
-use hivemind_types::wire::feature::{FeatureName, V0_1_5};
+
 use hivemind_types::wire::grants::{Grants, Right};
 
 use super::*;
@@ -10,14 +10,10 @@ use crate::access::AccessRules;
 use crate::model::ACME_TABLE;
 
 /// Whether a voter, a proxy without grants, and a host with all grants have a permission.
-fn rights(has_feature: bool, are_grants_on: bool, right: Right) -> [bool; 3] {
+fn rights( are_grants_on: bool, right: Right) -> [bool; 3] {
     let mut members = [(1, "eu1"), (2, "proxy1"), (3, "web1")].map(|(number, name)| {
         let mut member = named_member(number, name);
         member.grants = Grants::default();
-        // A cluster begins with the features of its first member.
-        if has_feature {
-            member.features.insert(FeatureName::new(V0_1_5).unwrap());
-        }
         member
     });
     members[1].roles = vec![role("nginx", &[], &[])];
@@ -37,13 +33,11 @@ fn rights(has_feature: bool, are_grants_on: bool, right: Right) -> [bool; 3] {
 }
 
 #[test]
-fn only_voters_and_proxies_use_the_table_and_only_with_the_feature() {
+fn only_voters_and_proxies_use_the_table() {
     for are_grants_on in [true, false] {
         for right in [Right::Read, Right::Write] {
-            assert_eq!(rights(true, are_grants_on, right), [true, true, false]);
-            assert_eq!(rights(false, are_grants_on, right), [false; 3]);
+            assert_eq!(rights( are_grants_on, right), [true, true, false]);
         }
-        assert_eq!(rights(false, are_grants_on, Right::Admin), [false; 3]);
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::*;
-use crate::later::{RequestKey, Sender};
 use crate::request::wire;
 
 fn any_operation() -> impl Strategy<Value = Operation> {

@@ -1,7 +1,6 @@
 //! Names come and go, while the live data keeps its size.
 
 use super::*;
-use crate::later::{Session, SessionCommand, SessionId, Step, Value};
 
 /// The history of a table lasts for an hour, and so for six steps.
 const STEP_MS: u64 = 600_000;

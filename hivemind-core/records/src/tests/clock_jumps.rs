@@ -1,7 +1,7 @@
 //! The age of records after the clock has jumped.
 
 use super::*;
-use crate::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS as DAY, Operation, wire};
+use crate::{Ages, KnownDate, MAX_CLOCK_STEP_MS as DAY, Operation, wire};
 
 impl TestRegion {
     /// The log `week` keeps three records for seven days. Its only record is a day old.

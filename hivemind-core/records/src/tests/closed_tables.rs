@@ -1,7 +1,7 @@
 //! The permissions on a table that is closed as a whole, and on a registry that does not exist yet.
 
 use hivemind_types::testing::fixture::{id, named_member, view_of};
-use hivemind_types::wire::feature::V0_1_3;
+
 use hivemind_types::wire::grants::{Grants, Right};
 
 use super::*;
@@ -56,7 +56,7 @@ fn only_grants_on_paths_reach_a_closed_table_and_none_gains_a_key() {
             expected.contains(&true),
             "{grant}"
         );
-        assert!(rights.check_list(later::PROTECTED).is_ok(), "{grant}");
+        assert!(rights.check_list(PROTECTED).is_ok(), "{grant}");
         assert!(
             [ALL_KEYS, "db", "shop/a"]
                 .iter()
@@ -64,11 +64,7 @@ fn only_grants_on_paths_reach_a_closed_table_and_none_gains_a_key() {
             "{grant}"
         );
     }
-    assert!(
-        write_of("kv", &mark_of(ALL_KEYS))
-            .features()
-            .contains(&V0_1_3)
-    );
+    assert_eq!(write_of("kv", &mark_of(ALL_KEYS)).rules(), Rules::Records3);
 }
 
 #[test]

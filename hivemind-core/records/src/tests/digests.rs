@@ -4,7 +4,7 @@ use hivemind_types::rng::Rng;
 
 use super::repairs::{voters, work};
 use super::*;
-use crate::internal::{Agreement, ContentDigest, Difference, Digester, distrust_records};
+use crate::{Agreement, ContentDigest, Difference, Digester, distrust_records};
 use crate::model::{RangeSums, RevisionSetExt as _};
 use crate::state::digest::RegionScan;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{TestRegion, name, select};
-use crate::internal::{Operation, effects_of, wire};
+use crate::{Operation, effects_of, wire};
 use crate::replicated_data::ReplicatedData as _;
 use crate::{ConsumerConfig, NewRecord, Revision, Settlement, StreamConfig, Subject};
 

@@ -1,7 +1,6 @@
 //! Transactions that require a lock.
 
 use super::*;
-use crate::later::{Step, Transaction, Value};
 use crate::request::transaction::Fence;
 use crate::request::{Operation, Refusal, wire};
 

@@ -302,26 +302,22 @@ fn the_lag_of_a_consumer_needs_no_pass_over_a_log() {
 
 #[test]
 fn the_encoding_of_manifests_and_files_is_as_released() {
-    check_encoding(Format::new("region-manifest", 6_u8), |name| {
-        name != feature::RECORDS_3
-    });
+    check_encoding(Format::new("region-manifest", 6_u8), Rules::Sessions);
     check_encoding(
         Format::new(
             "paced-region-manifest",
             crate::state::snapshot::RECORDS_3_MANIFEST_VERSION,
         ),
-        |name| name != feature::V0_2_0,
+        Rules::Records3,
     );
 }
 
-fn check_encoding(format: Format, has_feature: fn(&str) -> bool) {
+fn check_encoding(format: Format, rules: Rules) {
     let mut test = TestRegion {
         layout: Layout::Plain,
         ..TestRegion::new()
     };
-    while let Some(command) = test.region.upkeep_command(u64::MAX, &has_feature) {
-        test.region.apply(&command, Timestamp(test.now));
-    }
+test.begin_rules_up_to(rules);
     test.use_files();
     for number in 0..12 {
         test.write(

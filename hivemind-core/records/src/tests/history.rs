@@ -182,7 +182,7 @@ fn the_last_changes_end_at_a_revision_and_at_a_time() {
     test.put("kv", "b", "2");
     let before = (Timestamp(u64::MAX), Revision(u64::MAX));
     for (after, since) in [(first, Timestamp(0)), (Revision(0), Timestamp(test.now))] {
-        let query = later::ChangeQuery {
+        let query = ChangeQuery {
             prefix: String::new(),
             streams: Vec::new(),
             after,

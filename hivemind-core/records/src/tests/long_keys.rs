@@ -1,7 +1,6 @@
 //! Subjects beyond the limits of the released versions.
 
 use super::*;
-use crate::later::{Step, Transaction, Value};
 use crate::request::wire;
 
 /// Keys of 4 KiB: with one part, with 2,048 parts, and with the longest stored forms of spaces and
@@ -24,7 +23,7 @@ fn a_key_can_have_4_kib_as_its_user_writes_it() {
     for key in longest_keys() {
         assert!(
             Subject::key(&key).is_ok()
-                && Subject::key(&format!("{}{key}", later::PROTECTED)).is_ok()
+                && Subject::key(&format!("{}{key}", PROTECTED)).is_ok()
         );
         assert_eq!(
             Subject::key(&format!("{key}/")),
@@ -62,15 +61,10 @@ fn long_keys_survive_files_restarts_and_whole_snapshots() {
 }
 
 #[test]
-fn without_the_feature_no_command_stores_a_long_subject() {
+fn under_the_old_rules_no_command_stores_a_long_subject() {
     let mut test = TestRegion::new();
-    while let Some(command) = test
-        .region
-        .upkeep_command(u64::MAX, &|name| name != feature::RECORDS_3)
-    {
-        test.region.apply(&command, Timestamp(test.now));
-    }
-    test.put("kv", &"k".repeat(512), "fits");
+    test.begin_rules_up_to(Rules::Sessions);
+test.put("kv", &"k".repeat(512), "fits");
     test.put("kv", &["a"; 32].join("/"), "fits");
     for key in ["k".repeat(513), ["a"; 33].join("/")] {
         let config = ConsumerConfig {
@@ -107,13 +101,8 @@ fn without_the_feature_no_command_stores_a_long_subject() {
                 test.region.check(command, u64::MAX, &Access::FULL).is_err(),
                 is_undecodable
             );
-            let refusal = match later::refusal_of_long_subject(command) {
-                Some(error) => Refusal::from(error),
-                None => {
-                    decode_result(&test.region.apply(command, Timestamp(test.now))).unwrap_err()
-                }
-            };
-            assert!(needs_feature(&refusal), "{refusal}");
+            let refusal = decode_result(&test.region.apply(command, Timestamp(test.now))).unwrap_err();
+assert!(needs_feature(&refusal), "{refusal}");
         }
     }
     assert_eq!(test.newest("kv", ">").len(), 2);

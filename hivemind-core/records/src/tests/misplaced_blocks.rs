@@ -3,7 +3,7 @@
 use hivemind_types::testing::Format;
 
 use super::*;
-use crate::internal::{assume_intact_files, keys_with_wrong_values};
+use crate::{assume_intact_files, keys_with_wrong_values};
 use crate::state::file_identities::{self, FileIdentities};
 use crate::storage::{FileId, Merge, Part};
 

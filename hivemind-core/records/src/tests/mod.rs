@@ -38,7 +38,7 @@ use hivemind_types::wire::{codec, feature};
 use super::*;
 use crate::access::Access;
 use crate::replicated_data::{GroupOutcome, ReplicatedData};
-use crate::request::{Fetched, Operation, Page, Query, Refusal, Reply, Rules, Written, released};
+use crate::request::{Fetched, Operation, Page, Query, Refusal, Reply, Rules, Written};
 use crate::storage::{Files, Layout, MemoryFiles};
 use crate::store::FileBacked;
 use crate::stream::Stream;
@@ -50,16 +50,9 @@ impl RegionState {
         query: &mut Query,
         may_wait: bool,
     ) -> Result<Option<Result<Reply, Refusal>>, store::ReadError> {
-        // The released trait takes the queries of the first release in their released shape, and
-        // all others as bytes.
-        let bytes = match released::first_query(query.clone()) {
-            Some(mut first) => {
-                let bytes = self.try_answer(&mut first, may_wait, &Access::FULL)?;
-                *query = first.into();
-                bytes
-            }
-            None => {
-                let encoded = request::wire::encode_query(query);
+        let bytes = match request::wire::is_plain(query) {
+true => self.try_answer(query, may_wait, &Access::FULL)?,
+false => { let encoded = request::wire::encode_query(query);
                 let bytes = self.try_answer_later(&encoded, &Access::FULL)?;
                 Some(bytes.expect("queries decode"))
             }
@@ -69,7 +62,7 @@ impl RegionState {
 
     /// The topics whose changes wake a query that waits.
     fn topics_of(&self, query: &Query) -> Vec<RegionTopic> {
-        self.topics(&released::first_query(query.clone()).expect("a query that can wait"))
+        self.topics(query)
     }
 }
 
@@ -109,12 +102,21 @@ impl TestRegion {
         test
     }
 
-    fn use_files(&mut self) {
+    /// Begins the rules up to these, as the leader of an earlier version did.
+fn begin_rules_up_to(&mut self, last: Rules) {
+for rules in [Rules::Versions, Rules::Sessions, Rules::Records3] {
+if rules <= last {
+self.apply_unchecked(&Operation::BeginRules { rules }).unwrap();
+}
+}
+}
+
+fn use_files(&mut self) {
         self.region
             .open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
         self.region.allow_repairs();
         if self.layout == Layout::Bound {
-            internal::allow_bound_files(&mut self.region);
+            allow_bound_files(&mut self.region);
         }
     }
 
@@ -301,8 +303,8 @@ impl TestRegion {
             (self.region.bytes(), consumer_bytes(&self.region))
         );
         assert_eq!(
-            internal::Digester::digest_now(&region),
-            internal::Digester::digest_now(&self.region)
+            Digester::digest_now(&region),
+            Digester::digest_now(&self.region)
         );
         self.region = region;
     }

@@ -724,6 +724,6 @@ proptest! {
     fn a_reloaded_region_gives_the_same_answers_and_keeps_its_promises(steps in proptest::collection::vec(step(), 1..100), filter in ">|a|b eu") {
         let mut comparison = Comparison::new(&filter);
         for step in steps { comparison.run(step); }
-        assert_eq!(internal::Digester::digest_now(&comparison.reloaded.region), internal::Digester::digest_now(&comparison.plain.region));
+        assert_eq!(Digester::digest_now(&comparison.reloaded.region), Digester::digest_now(&comparison.plain.region));
     }
 }

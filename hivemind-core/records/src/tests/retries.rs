@@ -1,7 +1,6 @@
 //! Idempotency records, and the whole results of transactions.
 
 use super::*;
-use crate::later::{RequestKey, RequestStep, Sender, Step, Transaction};
 use crate::request::wire;
 
 fn step(key: u32) -> RequestStep {

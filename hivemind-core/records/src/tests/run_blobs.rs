@@ -340,8 +340,8 @@ fn the_encoding_of_queries_about_turns_is_as_released() {
         host: host("a"),
     };
     Format::new("rollout-turns", 1_u8)
-        .with::<crate::internal::TurnOutlook>("TurnOutlook")
-        .with::<crate::internal::ReplacedTurn>("ReplacedTurn")
+        .with::<crate::TurnOutlook>("TurnOutlook")
+        .with::<crate::ReplacedTurn>("ReplacedTurn")
         .with_bytes("later", wire::encode_query(&later))
         .with_bytes("replaced", wire::encode_query(&Query::ReplacedTurns { id }))
         .assert_unchanged();
@@ -351,7 +351,7 @@ fn the_encoding_of_queries_about_turns_is_as_released() {
 fn the_encoding_of_the_query_for_untouched_targets_is_as_released() {
     let ids = vec![RunId(5)];
     Format::new("untouched-targets", 1_u8)
-        .with::<crate::internal::UntouchedCount>("UntouchedCount")
+        .with::<crate::UntouchedCount>("UntouchedCount")
         .with_bytes(
             "query",
             wire::encode_query(&Query::UntouchedTargets { ids }),

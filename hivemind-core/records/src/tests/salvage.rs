@@ -5,9 +5,6 @@ use std::collections::BTreeSet;
 use hivemind_types::ids::NodeId;
 
 use super::*;
-use crate::later::{
-    Condition, Failure, Session, SessionCommand, SessionId, Step, Transaction, Value,
-};
 use crate::repair::Situation;
 use crate::request::wire;
 

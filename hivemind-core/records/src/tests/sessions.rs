@@ -1,10 +1,6 @@
 //! Sessions, transactions, and the attributes of keys.
 
 use super::*;
-use crate::later::{
-    Condition, Entries, EntryQuery, Failure, Session, SessionCommand, SessionId, Step, Transaction,
-    Value,
-};
 use crate::model::RevisionExt as _;
 use crate::request::wire;
 
@@ -279,9 +275,9 @@ fn a_copy_has_no_protected_keys_in_whatever_order_they_arrive() {
 #[test]
 fn no_name_from_before_the_feature_gets_a_new_meaning() {
     let mut test = TestRegion::new();
-    assert!(StreamName::new(later::SESSIONS_TABLE).is_err());
+    assert!(StreamName::new(SESSIONS_TABLE).is_err());
     let protect = |test: &mut TestRegion| {
-        test.write("kv", vec![record(&format!("{}db", later::PROTECTED), "")])
+        test.write("kv", vec![record(&format!("{}db", PROTECTED), "")])
             .is_ok()
     };
     test.put("kv", ".protected/db", "of a user");
@@ -356,7 +352,7 @@ fn an_owner_leaves_as_many_sessions_as_it_takes() {
     let create = |test: &mut TestRegion, owner, number: u128| {
         let command =
             SessionCommand::Create(SessionId(number.to_be_bytes()), Session::default(), None);
-        let owner = later::CredentialTie::new(CredentialId(owner), &cluster);
+        let owner = CredentialTie::new(CredentialId(owner), &cluster);
         test.apply_unchecked(&Operation::Session {
             command,
             author: "test".into(),

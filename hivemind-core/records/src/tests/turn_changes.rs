@@ -11,7 +11,7 @@ use hivemind_types::wire::run::{
 };
 
 use super::*;
-use crate::internal::{RolloutProgress, Rollouts, TurnChange};
+use crate::{RolloutProgress, Rollouts, TurnChange};
 use crate::model::TurnMark;
 use crate::request::{Operation, Query, Reply, wire};
 use crate::state::run_table::turn_changes::{self, SavedMarks};
@@ -105,7 +105,7 @@ impl Fleet {
     fn change(&mut self, id: RunId, name: &str, change: TurnChange) -> bool {
         let host = host(name);
         let reply = self.apply(&Operation::ChangeTurn { id, host, change });
-        reply == Reply::to::<crate::internal::requests::ChangeTurn>(&true)
+        reply == Reply::to::<crate::requests::ChangeTurn>(&true)
     }
 
     fn fail(&mut self, id: RunId, name: &str) -> bool {

@@ -1,15 +1,27 @@
 //! The bytes of requests, replies and refusals.
 //!
-//! Only these tests name the released enums, because their subject is the conversion. All others
-//! use [`Operation`], [`Query`], [`Reply`] and [`Refusal`].
+//! The types in [`layouts`] are the reference for the codec.
 
 use hivemind_types::testing::Sampler;
 use serde::de::DeserializeOwned;
 
 use super::*;
-use crate::later::{LaterAnswer, LaterCommand, LaterQuery, Outcome, SessionId, Step, Transaction};
-use crate::request::released::later::ResultWithRecords;
-use crate::request::{LostRecords, Prohibition, Request as _, wire};
+use crate::layouts::{LaterAnswer, LaterCommand, LaterQuery, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, ResultWithRecords};
+
+fn marked(value: &impl serde::Serialize) -> Vec<u8> {
+    codec::encode(&(200_u8, value))
+}
+
+/// Checks that each named field of a layout has the same value after decoding. A round trip alone
+/// would miss two swapped fields of one type.
+fn assert_same_fields(layout: &impl std::fmt::Debug, decoded: &impl std::fmt::Debug) {
+    let (layout, decoded) = (format!("{layout:?}"), format!("{decoded:?}"));
+    let (variant, fields) = layout.split_once(" { ").unwrap_or(("(", ""));
+    if !variant.contains('(') {
+        let fields = fields.strip_suffix(" }").unwrap();
+        assert!(decoded.contains(fields), "{layout} is not {decoded}");
+    }
+}
 
 /// Values with all variants.
 fn samples<T: DeserializeOwned>() -> impl Iterator<Item = T> {
@@ -25,7 +37,7 @@ fn each_released_command_keeps_its_bytes() {
         let bytes = codec::encode(&command);
         let operation = wire::decode_operation(&bytes).unwrap();
         assert_eq!(wire::encode_operation(&operation), bytes, "{command:?}");
-        assert_eq!(released::first_command(&operation), Some(command));
+        assert_same_fields(&command, &operation);
     }
 
     let fetch = samples::<RegionCommand>()
@@ -37,10 +49,14 @@ fn each_released_command_keeps_its_bytes() {
             LaterCommand::Once { command, .. } => *command = codec::encode(&fetch).into(),
             _ => {}
         }
-        let bytes = later::encode(&command);
+        let bytes = marked(&command);
         let operation = wire::decode_operation(&bytes).unwrap();
         assert_eq!(wire::encode_operation(&operation), bytes, "{command:?}");
-        assert!(!operation.features().is_empty(), "{command:?}");
+        assert!(operation.rules() > Rules::First, "{command:?}");
+// The layout of a step has the bytes of its operation.
+if !matches!(command, LaterCommand::Once { .. }) {
+assert_same_fields(&command, &operation);
+}
     }
 }
 
@@ -54,7 +70,7 @@ fn only_a_fetch_can_ask_for_records() {
         },
         RegionCommand::Expire,
     ] {
-        let command = later::encode(&LaterCommand::WithRecords(other));
+        let command = marked(&LaterCommand::WithRecords(other));
         assert_eq!(
             test.region.check(&command, u64::MAX, &Access::FULL),
             Err(GroupOutcome::Invalid)
@@ -65,10 +81,13 @@ fn only_a_fetch_can_ask_for_records() {
 #[test]
 fn each_released_query_keeps_its_bytes() {
     let first = samples::<RegionQuery>().map(|query| codec::encode(&query));
-    for bytes in first.chain(samples::<LaterQuery>().map(|query| later::encode(&query))) {
+    for bytes in first.chain(samples::<LaterQuery>().map(|query| marked(&query))) {
         let query = wire::decode_query(&bytes).unwrap();
         assert_eq!(wire::encode_query(&query), bytes, "{query:?}");
-    }
+}
+for query in samples::<RegionQuery>() {
+assert_same_fields(&query, &wire::decode_query(&codec::encode(&query)).unwrap());
+}
 }
 
 #[test]
@@ -77,7 +96,7 @@ fn each_released_reply_keeps_its_bytes() {
         .filter(|found| matches!(found.result, RegionResult::Fetched { .. }));
     let results = samples::<RegionResult>()
         .map(|result| codec::encode(&result))
-        .chain(fetched.map(|found| later::encode(&found)))
+        .chain(fetched.map(|found| marked(&found)))
         .chain(samples::<Outcome>().map(|outcome| codec::encode(&(202_u8, "kv", outcome))));
     for bytes in results {
         assert_eq!(
@@ -97,19 +116,60 @@ fn each_released_reply_keeps_its_bytes() {
 }
 
 #[test]
-fn the_released_decoder_reads_results_with_and_without_records() {
-    for result in samples::<RegionResult>() {
-        let bytes = codec::encode(&result);
-        assert_eq!(later::decode_result(&bytes), Some((result, Vec::new())));
-    }
-    for found in samples::<ResultWithRecords>() {
-        let bytes = later::encode(&found);
-        assert_eq!(
-            later::decode_result(&bytes),
-            Some((found.result, found.records))
-        );
+fn each_refusal_keeps_its_name_and_fields() {
+    for error in samples::<RegionError>() {
+        let refusal = wire::decode_result(&codec::encode(&(3_u8, &error))).unwrap().unwrap_err();
+        assert_eq!(format!("{refusal:?}"), format!("{error:?}"));
     }
 }
+
+    #[test]
+    fn the_encoding_of_later_requests_is_as_released() {
+        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8)
+            .with::<LaterCommand>("Command");
+        let added = [
+            "LaterCommand::BeginPacing",
+            "LaterCommand::Purge",
+            "LaterCommand::MarkLost",
+            "LaterCommand::RestoreLost",
+            "LaterCommand::GiveUpLost",
+            "LaterCommand::OwnedSession",
+            "LaterCommand::ProtectLog",
+            "LaterCommand::Once",
+            "LaterCommand::SaveAnswer",
+            "LaterQuery::Losses",
+            "LaterQuery::SavedAnswer",
+            "LaterQuery::IsProtected",
+            "LaterQuery::OwnEvent",
+            "LaterAnswer::SavedAnswer",
+            "LaterAnswer::IsProtected",
+            "LaterAnswer::OwnEvent",
+            "LaterAnswer::Losses",
+        ];
+        let format = added.into_iter().fold(format, |format, variant| {
+            format.with_added_variant(variant, "it needs the feature records-3")
+        });
+        let added = [
+            "LaterCommand::WriteQueued",
+            "LaterCommand::ReportQueue",
+            "LaterCommand::RenewTies",
+            "LaterQuery::Queues",
+            "LaterQuery::RevisionBefore",
+            "LaterQuery::OwnSessions",
+            "LaterAnswer::Queues",
+            "LaterAnswer::Revision",
+            "LaterAnswer::OwnSessions",
+        ];
+        let format = added.into_iter().fold(format, |format, variant| {
+            format.with_added_variant(variant, "it needs the feature sites")
+        });
+        format
+            .with::<LaterQuery>("Query")
+            .with::<LaterAnswer>("Answer")
+            .with::<ResultWithRecords>("Result")
+            .assert_unchanged();
+    }
+
 
 /// Checks that a refusal travels as an invalid subject with these texts. Returns it as its receiver
 /// sees it.
@@ -146,8 +206,6 @@ fn lost_records_keep_the_bytes_of_their_disguise() {
         ),
     ];
     for (lost, reason) in cases {
-        let error = released::to_error(lost.clone().into()).unwrap();
-        assert!(error.is_about_lost_records(), "{reason}");
         assert!(
             matches!(
                 send_disguised(lost.into(), "damaged records", reason),
@@ -229,13 +287,8 @@ fn no_invalid_key_passes_for_lost_records_or_a_denial() {
         else {
             panic!("{key} is valid")
         };
-        assert!(matches!(refusal, Refusal::InvalidSubject { .. }));
-        let error = released::to_error(refusal).unwrap();
-        assert!(
-            !error.is_about_lost_records() && !error.is_denial(),
-            "{error:?}"
-        );
-    }
+        assert!(matches!(refusal, Refusal::InvalidSubject { .. }), "{refusal:?}");
+}
 }
 
 #[test]
@@ -267,7 +320,7 @@ mod newer {
         enum Operation, retry: OperationRetry;
 
         Truncate { stream: StreamName, keep: u64 } -> (u64, bool) {
-            wire: 7, features: &["next"], right: NeededRight::On(stream, Right::Admin), retry: OperationRetry::Idempotent
+            wire: 7, rules: crate::Rules::Jobs, right: NeededRight::On(stream, Right::Admin), retry: OperationRetry::Idempotent
         }
     }
 }
@@ -279,8 +332,8 @@ fn a_newer_request_needs_only_its_declaration_to_travel() {
         keep: 9,
     });
     assert_eq!(
-        (operation.features(), operation.retry()),
-        (&["next"][..], request::OperationRetry::Idempotent)
+        (operation.rules(), operation.retry()),
+        (Rules::Jobs, request::OperationRetry::Idempotent)
     );
     assert!(
         matches!(operation.needed_right(), request::NeededRight::On(stream, _) if *stream == name("a"))

@@ -17,7 +17,6 @@ use crate::Health;
 
 /// The instances that a change concerns, whatever their sources.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Target {
     /// All instances with a name, or with a name and a port.
     Named(ServiceSelector),
@@ -27,7 +26,6 @@ pub enum Target {
 
 /// A change of the services of a host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Change {
     /// Registers or replaces an instance with its checks. The fields are the keys of `[[service]]`
     /// in a host file.
@@ -56,11 +54,8 @@ pub enum Change {
     /// [`Recheck`](Self::Recheck).
     ResumeChecked(Target),
     /// Drains or resumes the service with this label for a rollout. The drains of operators, and
-    /// instances of the registry, stay as they are.
-    Rollout(String, RolloutStage),
-    /// The same, but the instances with these ids stay as they are.
-    #[doc(hidden)]
-    PartialRollout(String, RolloutStage, BTreeSet<String>),
+    /// instances of the registry, stay as they are. So do the instances with the given ids.
+    Rollout(String, RolloutStage, BTreeSet<String>),
 }
 
 /// How far a rollout has got on a host.
@@ -110,9 +105,6 @@ pub struct ChangeRequest {
     pub dry_run: bool,
     /// The instances that the registry has for this host, as far as the changes may concern them.
     pub in_registry: Vec<ServiceEntry>,
-    /// Whether the cluster lacks the feature `services-2`. The host then refuses what 0.1.1 cannot
-    /// read.
-    pub needs_released_format: bool,
     /// New [labels](HostServices::labels) of the host. The node sends these from its settings, so
     /// the host does not store them.
     pub labels: Option<Vec<String>>,
@@ -126,13 +118,10 @@ pub struct ChangeRequest {
     pub keeps_reports: bool,
     /// Whether the host may respond to this registration when it is durable, and publish it with
     /// the next ones.
-    #[doc(hidden)]
     pub may_defer: bool,
     /// Only for a read: whether the response says which instances have lost their listening socket.
-    #[doc(hidden)]
     pub includes_hints: bool,
     /// Only for a read: the label of a service whose checks run now, as if their interval had ended.
-    #[doc(hidden)]
     pub hurried_service: Option<String>,
 }
 
@@ -163,10 +152,8 @@ pub struct ChangeResponse {
     pub services: HostServices,
     /// If the request only reads: those of [`HostServices::rollout_drains`] that a version before
     /// 0.1.5 has made. They stay even if clients need the instances.
-    #[doc(hidden)]
     pub lasting_drains: BTreeSet<String>,
     /// Whether the config lacks the changes yet. The version is then 0.
-    #[doc(hidden)]
     pub is_deferred: bool,
 }
 

@@ -205,7 +205,7 @@ impl ServiceEntry {
 
     /// Its IP addresses, if its host has this name and these addresses. Empty if it has the name of
     /// another machine.
-    pub(crate) fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
+    pub fn addresses(&self, host: &NodeName, of_host: &[IpAddr]) -> Vec<IpAddr> {
         let is_host = |first: &str| first.is_empty() || first.eq_ignore_ascii_case(host.as_str());
         match self.address.parse() {
             Ok(own) if invalid_address_reason(own).is_none() => vec![own],

@@ -40,7 +40,7 @@ pub struct CatalogHost {
     pub outside_node: Option<OutsideNode>,
     is_outside: bool,
     /// See [`PortProbes::dead_ports`].
-    pub(crate) dead_ports: BTreeSet<SocketAddr>,
+    pub dead_ports: BTreeSet<SocketAddr>,
 }
 
 /// An instance as clients see it.

@@ -96,8 +96,7 @@ impl HostServices {
     /// Whether an instance lacks a result since its last resume, or since the return of its host,
     /// and no check is known to fail.
     ///
-    /// Its health says nothing then. It belongs to a former process, or it is failing, so that
-    /// version 0.1.2 holds the instance back too.
+    /// Its health says nothing then. It belongs to a former process, or it is failing.
     pub fn awaits_check(&self, entry: &ServiceEntry) -> bool {
         entry.awaits_check && self.checks_of(entry).next().is_some()
     }
@@ -121,7 +120,7 @@ impl HostServices {
     }
 
     /// Whether an HTTP, gRPC or TCP check of an instance connects to its port.
-    pub(crate) fn checks_port_of(&self, entry: &ServiceEntry) -> bool {
+    pub fn checks_port_of(&self, entry: &ServiceEntry) -> bool {
         let connects = entry
             .checks
             .values()

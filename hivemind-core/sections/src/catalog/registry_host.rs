@@ -59,8 +59,7 @@ pub struct OutsideNode {
     /// The id that a client has given it. It can be empty.
     #[serde(skip_serializing_if = "is_default")]
     pub id: String,
-    /// Its datacenter in Consul's API and zones, if the cluster has several. Empty: all. Any other
-    /// value needs the feature `v0-1-3`.
+    /// Its datacenter in Consul's API and zones, if the cluster has several. Empty: all.
     #[serde(skip_serializing_if = "is_default")]
     pub datacenter: String,
     /// Any names and values.

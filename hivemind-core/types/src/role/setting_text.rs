@@ -3,7 +3,7 @@
 
 use std::net::Ipv6Addr;
 
-use crate::text_file::is_invisible;
+use crate::printable::is_invisible;
 
 /// The marks that open and close a text. Word processors and web pages replace the plain ones with
 /// the others.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// Prefix of every problem type. [`ApiErrorKind::name`] follows it.
 pub const PROBLEM_PREFIX: &str = "urn:hivemind:problem:";
 
-/// The name of the problem type for records that no voter can read. Its status is 503. [`ApiErrorKind`] cannot get a variant for it.
+/// The name of the problem type for records that no voter can read. Its status is 503.
 pub const LOST_RECORDS: &str = "lost-records";
 
 /// The body of every response with a status of 400 or higher (RFC 9457, `application/problem+json`).

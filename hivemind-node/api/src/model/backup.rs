@@ -5,16 +5,6 @@ use serde::{Deserialize, Serialize};
 /// The body of a request for a backup.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct BackupBody {
-    /// Adds the private key of the CA, encrypted with this passphrase, which has at least 12 characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 12))]
-    pub ca_passphrase: Option<String>,
-}
-
-/// The body of a request for a backup, with all options.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct BackupOptions {
     /// Adds the private key of the CA, encrypted with this passphrase, which has at least 12 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]

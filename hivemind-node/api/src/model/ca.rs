@@ -41,6 +41,9 @@ pub struct RotateAuthorityResult {
     pub outcome: ActionOutcome,
     /// The position of the announcement. In a dry run, the position at which the request was checked.
     pub position: String,
+    /// The hosts that may need a join token to return, because they have been absent since the last rotation. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locked_out: Vec<String>,
 }
 
 /// The optional body of a request to retire the former CA.
@@ -59,24 +62,7 @@ pub struct RetireAuthorityResult {
     pub outcome: ActionOutcome,
     /// The position at which it was retired. In a dry run, the position at which the request was checked.
     pub position: String,
-}
-
-/// The result of a change of the CAs, with the hosts that it may lock out.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-#[schemars(rename = "{T}")]
-pub struct WithLockedOut<T> {
-    /// The fields that every version answers.
-    #[serde(flatten)]
-    pub item: T,
     /// The hosts that may need a join token to return, because they have been absent since the last rotation. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub locked_out: Vec<String>,
-}
-
-impl<T> WithLockedOut<T> {
-    /// The result with these hosts.
-    pub fn new(item: T, locked_out: Vec<String>) -> Self {
-        WithLockedOut { item, locked_out }
-    }
 }

@@ -89,10 +89,9 @@ pub struct SyncCompleted {
 
 /// The services of all known hosts, sorted by name and host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "Services")]
-pub struct ServicePage<Instance> {
+pub struct Services {
     /// The services of this page.
-    pub services: Vec<Instance>,
+    pub services: Vec<ListedInstance>,
     /// Hosts that are down, or left the cluster while this node was running, and the services that they had. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerHost>,
@@ -104,9 +103,6 @@ pub struct ServicePage<Instance> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
-
-/// A page of services without their details.
-pub type Services = ServicePage<ServiceInstance>;
 
 /// The services of a host that failed, left or was evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -121,7 +117,7 @@ pub struct FormerHost {
 
 /// A service on one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ServiceInstance {
+pub struct ListedInstance {
     /// The service's name.
     pub name: String,
     /// The host's name. For a host outside the cluster: its address.
@@ -154,82 +150,17 @@ pub struct ServiceInstance {
     /// Where and by whom the instance was registered. Missing if only the host publishes it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub registered: Option<Registration>,
-}
-
-impl ServiceInstance {
-    /// Why DNS servers and proxies leave the instance out. `None` if they do not.
-    pub fn left_out(&self) -> Option<String> {
-        match self.served {
-            true => None,
-            false if self.addresses.is_empty() => Some("the host publishes no address".to_owned()),
-            false => Some(self.state_reason()),
-        }
-    }
-
-    fn state_reason(&self) -> String {
-        let why = if self.output.is_empty() {
-            String::new()
-        } else {
-            format!(" ({})", self.output)
-        };
-        match self.status {
-            ServiceStatus::Maintenance => format!(
-                "the host is drained{why}; to end that, run `hivemind resume {}`",
-                self.host
-            ),
-            ServiceStatus::Draining => {
-                format!(
-                    "the service is drained{why}; to end that, run `hivemind service resume {}` on the host",
-                    self.name
-                )
-            }
-            ServiceStatus::Failing => format!("its health check fails: {}", self.output),
-            ServiceStatus::Unknown => {
-                format!("its host is down; see `hivemind history {}`", self.host)
-            }
-            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
-                "its node restarts, and another instance is up".to_owned()
-            }
-        }
-    }
-
-    /// Why clients get the instance although it may not work.
-    pub fn doubt(&self) -> Option<&'static str> {
-        match (self.status, self.state) {
-            _ if !self.served => None,
-            (ServiceStatus::Failing, _) => Some("the health checks of all instances fail"),
-            (_, MemberState::Restarting) => {
-                Some("no other instance is up: its node has stopped, or restarts")
-            }
-            (_, MemberState::Unreachable) => {
-                Some("no other instance is up: its host is unreachable")
-            }
-            (_, MemberState::Reachable | MemberState::Unknown) => None,
-        }
-    }
-}
-
-/// A service on one host, with all that is known about it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct InstanceDetail {
-    /// The name, the address and the state.
-    #[serde(flatten)]
-    pub instance: ServiceInstance,
     /// Why clients do not get the instance, or get it although it may not work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// Its id, metadata and checks. A node with version 0.1.1 has them only for an instance that was registered with an id.
-    #[serde(flatten)]
-    pub identity: Option<InstanceIdentity>,
-}
-
-/// An instance in the list of services.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-pub struct ListedInstance {
-    /// The name, the address, the state and the checks.
-    #[serde(flatten)]
-    pub detail: std::sync::Arc<InstanceDetail>,
+    /// It is unique on its host. `NAME:PORT` if its source gave it none, or `NAME` for such a worker.
+    pub id: String,
+    /// All its tags. `tags` has only the DNS labels among them.
+    pub all_tags: Vec<String>,
+    /// Any names and values.
+    pub meta: BTreeMap<String, String>,
+    /// The results of its checks, by their ids.
+    pub checks: BTreeMap<String, ReportBody>,
     /// The name of the service as it was written. Missing if that is `name`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub written_name: Option<String>,
@@ -276,49 +207,15 @@ pub struct ListedInstance {
     pub labels: BTreeMap<String, String>,
 }
 
-impl From<InstanceDetail> for ListedInstance {
-    fn from(detail: InstanceDetail) -> Self {
-        ListedInstance {
-            detail: detail.into(),
-            written_name: None,
-            host_name: None,
-            only_in_dns: false,
-            awaits_check: false,
-            flapping: false,
-            lost_listener: false,
-            kept: false,
-            worker: false,
-            drained_by_run: None,
-            down_since_ms: None,
-            site: None,
-            distance: None,
-            withheld_addresses: Vec::new(),
-            labels: BTreeMap::new(),
-        }
-    }
-}
-
 impl ListedInstance {
     /// The name of the service as it was written.
     pub fn written_name(&self) -> &str {
-        self.written_name
-            .as_ref()
-            .unwrap_or(&self.detail.instance.name)
-    }
-
-    /// All tags, as they were written.
-    pub fn all_tags(&self) -> &[String] {
-        self.detail
-            .identity
-            .as_ref()
-            .map_or(&self.detail.instance.tags, |identity| &identity.all_tags)
+        self.written_name.as_ref().unwrap_or(&self.name)
     }
 
     /// Its host name, or its IP addresses with commas between them.
     pub fn shown_addresses(&self) -> String {
         let addresses = self
-            .detail
-            .instance
             .addresses
             .iter()
             .chain(&self.withheld_addresses)
@@ -331,66 +228,62 @@ impl ListedInstance {
 
     /// Why proxies do not get the instance, or get it although it may not work.
     pub fn reason(&self) -> Option<String> {
-        let instance = &self.detail.instance;
         if self.worker {
             return Some(self.worker_reason());
         }
-        let is_withheld = instance.addresses.is_empty() && !self.withheld_addresses.is_empty();
+        let is_withheld = self.addresses.is_empty() && !self.withheld_addresses.is_empty();
         match &self.host_name {
             Some(name) if self.only_in_dns => Some(format!(
                 "its address is the name {name}, which only DNS gives to clients"
             )),
             Some(_) => Some(self.state_reason()),
-            None if is_withheld && instance.status == ServiceStatus::Unknown => {
-                Some(instance.state_reason())
+            None if is_withheld && self.status == ServiceStatus::Unknown => {
+                Some(self.status_reason())
             }
             None if is_withheld => Some(format!(
                 "its address is private, and is served only in the site {}",
                 self.site.as_deref()?
             )),
-            None if instance.served => self.doubt().map(str::to_owned),
-            None if instance.addresses.is_empty() => instance.left_out(),
+            None if self.served => self.doubt().map(str::to_owned),
+            None if self.addresses.is_empty() => Some("the host publishes no address".to_owned()),
             None => Some(self.state_reason()),
         }
     }
 
     fn worker_reason(&self) -> String {
         const NO_CLIENTS: &str = "it is a worker, which has no port and no clients";
-        let instance = &self.detail.instance;
-        match instance.status {
+        match self.status {
             ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
                 NO_CLIENTS.to_owned()
             }
             ServiceStatus::Failing if self.awaits_check => NO_CLIENTS.to_owned(),
-            _ => format!("{NO_CLIENTS}; {}", instance.state_reason()),
+            _ => format!("{NO_CLIENTS}; {}", self.status_reason()),
         }
     }
 
     /// The result of a check that fails behind a drain. `status` shows only the drain.
-    #[doc(hidden)]
     pub fn failure_behind_drain(&self) -> Option<&ReportBody> {
         let is_drained = matches!(
-            self.detail.instance.status,
+            self.status,
             ServiceStatus::Draining | ServiceStatus::Maintenance
         );
         // The last results of a host that is down say nothing about the present.
         if !is_drained || self.down_since_ms.is_some() {
             return None;
         }
-        let mut checks = self.detail.identity.as_ref()?.checks.values();
+        let mut checks = self.checks.values();
         checks.find(|check| check.status == ReportedStatus::Failing)
     }
 
     /// Gives no advice to resume an instance that would fail its clients.
     fn failing_drain_reason(&self, failure: &ReportBody) -> String {
-        let instance = &self.detail.instance;
-        let drained = match instance.status {
+        let drained = match self.status {
             ServiceStatus::Maintenance => "host",
             _ => "service",
         };
         let mut reason = format!("the {drained} is drained");
-        if !instance.output.is_empty() {
-            reason += &format!(" ({})", instance.output);
+        if !self.output.is_empty() {
+            reason += &format!(" ({})", self.output);
         }
         reason += ", and its health check fails";
         if !failure.output.is_empty() {
@@ -403,54 +296,75 @@ impl ListedInstance {
     }
 
     fn state_reason(&self) -> String {
-        let instance = &self.detail.instance;
         if let Some(failure) = self.failure_behind_drain() {
             self.failing_drain_reason(failure)
         } else if self.awaits_check {
             "it waits for the first result of its health check since it was resumed, or since its host returned".to_owned()
-        } else if self.flapping && instance.status != ServiceStatus::Failing {
+        } else if self.flapping && self.status != ServiceStatus::Failing {
             "it flaps: it has failed repeatedly, and returns when it has been stable for 1 to 8 minutes".to_owned()
         } else if self.lost_listener {
             "it has stopped listening on its port; it returns when it listens and passes its health check, \
              or up to a minute later if it keeps restarting"
                 .to_owned()
         } else {
-            instance.state_reason()
+            self.status_reason()
+        }
+    }
+
+    fn status_reason(&self) -> String {
+        let why = if self.output.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", self.output)
+        };
+        match self.status {
+            ServiceStatus::Maintenance => format!(
+                "the host is drained{why}; to end that, run `hivemind resume {}`",
+                self.host
+            ),
+            ServiceStatus::Draining => {
+                format!(
+                    "the service is drained{why}; to end that, run `hivemind service resume {}` on the host",
+                    self.name
+                )
+            }
+            ServiceStatus::Failing => format!("its health check fails: {}", self.output),
+            ServiceStatus::Unknown => {
+                format!("its host is down; see `hivemind history {}`", self.host)
+            }
+            ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning => {
+                "its node restarts, and another instance is up".to_owned()
+            }
         }
     }
 
     /// Why clients get the instance although it may not work.
     pub fn doubt(&self) -> Option<&'static str> {
-        let instance = &self.detail.instance;
-        match instance.doubt() {
-            _ if !instance.served => None,
-            _ if self.kept && instance.state == MemberState::Restarting => {
+        if !self.served {
+            return None;
+        }
+        match self.state {
+            MemberState::Restarting if self.kept => {
                 Some("its port is open, while its node has stopped, or restarts")
             }
             _ if self.kept => Some("its port is open, while its daemon is silent"),
             _ if self.awaits_check => Some(
                 "no other instance is healthy: it waits for the first result of its health check",
             ),
-            None if self.lost_listener => {
+            _ if self.status == ServiceStatus::Failing => {
+                Some("the health checks of all instances fail")
+            }
+            MemberState::Restarting => {
+                Some("no other instance is up: its node has stopped, or restarts")
+            }
+            MemberState::Unreachable => Some("no other instance is up: its host is unreachable"),
+            _ if self.lost_listener => {
                 Some("no other instance is healthy: it has stopped listening on its port")
             }
-            None if self.flapping => Some("too few other instances are healthy: it flaps"),
-            doubt => doubt,
+            _ if self.flapping => Some("too few other instances are healthy: it flaps"),
+            MemberState::Reachable | MemberState::Unknown => None,
         }
     }
-}
-
-/// The id, the metadata and the checks of an instance.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct InstanceIdentity {
-    /// It is unique on its host. `NAME:PORT` if its source gave it none, or `NAME` for such a worker.
-    pub id: String,
-    /// All its tags. `tags` has only the DNS labels among them.
-    pub all_tags: Vec<String>,
-    /// Any names and values.
-    pub meta: BTreeMap<String, String>,
-    /// The results of its checks, by their ids.
-    pub checks: BTreeMap<String, ReportBody>,
 }
 
 /// Where and by whom a service instance was registered.

@@ -11,8 +11,7 @@ const MAX_SECONDS: u64 = 316_224_000;
 
 /// The API credentials, without their secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-pub struct CredentialDetails {
+pub struct Credentials {
     /// All credentials, sorted by id. The last 100 that have expired are among them.
     pub credentials: Vec<CredentialDetail>,
     /// Whether the last uses include the reports of other hosts to the voters.
@@ -22,7 +21,6 @@ pub struct CredentialDetails {
 
 /// An API credential with its lifetime and last use.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct CredentialDetail {
     /// Its name and rights.
     #[serde(flatten)]
@@ -71,7 +69,6 @@ impl From<Credential> for CredentialDetail {
 
 /// A request with a credential.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct CredentialUse {
     /// Its time, in milliseconds since 1970.
     pub time_ms: u64,
@@ -88,7 +85,6 @@ impl CredentialUse {
 
 /// The end of a secret that a rotation has replaced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct FormerSecretEnd {
     /// When it stops working, in milliseconds since 1970.
     pub expires_ms: u64,
@@ -107,31 +103,10 @@ impl FormerSecretEnd {
     }
 }
 
-/// The result of a change, with the credential after it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-#[schemars(rename = "{T}WithDetail")]
-pub struct WithDetail<T> {
-    /// The fields that every version answers.
-    #[serde(flatten)]
-    pub result: T,
-    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<CredentialDetail>,
-}
-
-impl<T> WithDetail<T> {
-    /// A result with these fields.
-    pub fn new(result: T, detail: Option<CredentialDetail>) -> Self {
-        WithDetail { result, detail }
-    }
-}
-
 /// The properties of a new credential.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
-pub struct CredentialOptions {
+pub struct CredentialBody {
     /// A description: 1 to 64 characters, no control characters.
     #[schemars(
         length(min = 1, max = 64),
@@ -198,10 +173,8 @@ impl std::fmt::Debug for AdoptedSecret {
 /// What a credential allows from now on. Omitted fields do not change, except that a demotion also
 /// lowers a grant on `*/*`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "CredentialRights")]
-pub struct RightsChange {
+pub struct CredentialRights {
     /// What it allows, except for records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub right: Option<Right>,
@@ -216,7 +189,6 @@ pub struct RightsChange {
 
 /// The new lifetime of a credential.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 #[schemars(extend("required" = ["ttl_s"]))]
 pub struct LifetimeBody {
@@ -228,7 +200,6 @@ pub struct LifetimeBody {
 
 /// How a credential gets a new secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct RotationBody {
     /// How long the former secrets still work, in seconds. Default: one day.

@@ -2,21 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::comparison::CopyComparison;
-use super::members::{MemberRef, Voters};
-use super::placement::Placement;
-use super::regions::{Region, StateMachineReport};
-
-/// The voters of the cluster, and the state of all Raft groups.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct VoterReport {
-    /// The voters of the cluster.
-    #[serde(flatten)]
-    pub list: Voters,
-    /// The control plane, the region `global`, and the other regions and state machines, except those on other ships.
-    #[serde(default)]
-    pub groups: Vec<VoterGroup>,
-}
+use super::members::MemberRef;
 
 /// The control plane or a region, according to what its voters have answered just now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -57,36 +43,6 @@ pub enum VoterCopyState {
     NoAnswer,
 }
 
-/// The regions of the cluster, with their state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RegionReports {
-    /// The regions, sorted by name.
-    pub regions: Vec<RegionReport>,
-}
-
-/// The regions and the state machines of the cluster, with their state.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "RegionReports")]
-#[non_exhaustive]
-pub struct GroupReports {
-    /// The regions, sorted by name. Each has keys and streams.
-    pub regions: Vec<RegionReport>,
-    /// The state machines of programs, sorted by name.
-    #[serde(default)]
-    pub state_machines: Vec<RegionReport>,
-}
-
-/// A region, with its state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RegionReport {
-    /// The region and its hosts.
-    #[serde(flatten)]
-    pub region: Region,
-    /// What its voters have answered. Missing if the region is on another ship, or was created during the request.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub group: Option<VoterGroup>,
-}
-
 /// Whether all Raft groups continue if a member stops now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct CanStop {
@@ -96,41 +52,6 @@ pub struct CanStop {
     pub can_stop: bool,
     /// Why not, and what to do.
     pub reasons: Vec<String>,
-}
-
-/// A report about voters or a region, with the transfers and repairs that are going on, and the sites of the voters.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "{T}WithProgress")]
-#[non_exhaustive]
-pub struct WithProgress<T> {
-    /// The voters, or the region.
-    #[serde(flatten)]
-    pub report: T,
-    /// The copies that are not whole. Empty without the feature `records-3`.
-    #[serde(default)]
-    pub progress: Vec<CopyProgress>,
-    /// The sites and the leader of each group.
-    #[serde(default)]
-    pub placements: Vec<Placement>,
-    /// When the copies of each group were compared. Empty without the feature `v0-1-3`.
-    #[serde(default)]
-    pub comparisons: Vec<CopyComparison>,
-    /// The groups in this report that are state machines.
-    #[serde(default)]
-    pub state_machines: Vec<StateMachineReport>,
-}
-
-impl<T> WithProgress<T> {
-    /// Adds the progress and the placements to a report.
-    pub fn new(report: T, progress: Vec<CopyProgress>, placements: Vec<Placement>) -> Self {
-        WithProgress {
-            report,
-            progress,
-            placements,
-            comparisons: Vec::new(),
-            state_machines: Vec::new(),
-        }
-    }
 }
 
 /// How far a member is with the transfer or the repair of its copy of a region.

@@ -25,23 +25,6 @@ pub struct Feature {
     pub enabled: bool,
     /// The names of the members that do not support the feature. It cannot be enabled while there are any.
     pub unsupported_by: Vec<String>,
-}
-
-/// The optional features, each with what delays it. It has all fields of [`Features`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct FeatureStates {
-    /// The features, sorted by name.
-    pub features: Vec<FeatureState>,
-    /// Whether this node knows all members. If not, more members may lack a feature than are listed.
-    pub complete: bool,
-}
-
-/// An optional feature, and what delays it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct FeatureState {
-    /// The feature itself.
-    #[serde(flatten)]
-    pub feature: Feature,
     /// Whether an operator holds the feature back. It is not enabled before the hold is released.
     #[serde(default)]
     pub held: bool,

@@ -14,6 +14,7 @@ use super::service_schema::{
 /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("anyOf" = kinds_of_checks()))]
 pub struct ServiceBody {
     /// The name: letters and digits, with `-`, `_` or `.` between them.
     #[schemars(regex(pattern = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,60}[A-Za-z0-9])?$"))]
@@ -89,17 +90,6 @@ pub struct ServiceBody {
     /// Whether to verify the certificate of an `https://` or `grpcs://` server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_verify: Option<bool>,
-}
-
-/// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "ServiceBody", extend("anyOf" = kinds_of_checks()))]
-#[non_exhaustive]
-pub struct ServiceRegistration {
-    /// The name, the port and the check.
-    #[serde(flatten)]
-    pub service: ServiceBody,
     /// The method of an HTTP check. Default: GET.
     #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -160,9 +150,10 @@ fn listed_checks<'de, D: serde::Deserializer<'de>>(
     Ok(checks)
 }
 
-/// An instance with an id to register.
+/// An instance with an id to register. An option applies to each of its checks that can have it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(extend("anyOf" = kinds_of_lists()))]
 pub struct InstanceBody {
     /// The name of the service. In lists and proxies, it has a hyphen for each character that is not a letter or digit.
     #[schemars(length(min = 1))]
@@ -191,17 +182,6 @@ pub struct InstanceBody {
     #[schemars(range(min = 1, max = 3_600))]
     #[serde(default, deserialize_with = "integer_in::<1, 3_600, _, _>")]
     pub check_interval: Option<u32>,
-}
-
-/// An instance with an id to register. An option applies to each of its checks that can have it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "InstanceBody", extend("anyOf" = kinds_of_lists()))]
-#[non_exhaustive]
-pub struct InstanceRegistration {
-    /// The name, the address and the checks.
-    #[serde(flatten)]
-    pub instance: InstanceBody,
     /// Whether it is a worker, which needs a health check, has no port and no address, and is not in DNS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub worker: bool,
@@ -326,22 +306,12 @@ pub enum ReportedStatus {
 }
 
 /// The services of the node's own host that a request concerned.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct HostServicesResult {
     /// The services, with their ports: `web:8080`.
     pub services: Vec<String>,
     /// Whether the request was only checked.
     pub dry_run: bool,
-}
-
-/// The result of a change of services.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "HostServicesResult")]
-#[non_exhaustive]
-pub struct ServiceChangeResult {
-    /// The services that it concerned.
-    #[serde(flatten)]
-    pub result: HostServicesResult,
     /// Why it may have missed an instance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
@@ -360,19 +330,4 @@ pub struct ServiceChangeResult {
     /// Only after a resume: the name of the host, if it stays drained as a whole.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drained_host: Option<String>,
-}
-
-impl ServiceChangeResult {
-    /// The result with these fields.
-    pub fn new(result: HostServicesResult, warning: Option<String>) -> Self {
-        ServiceChangeResult {
-            result,
-            warning,
-            incomplete: false,
-            health: BTreeMap::new(),
-            not_drained: Vec::new(),
-            still_drained: Vec::new(),
-            drained_host: None,
-        }
-    }
 }

@@ -1,7 +1,7 @@
 //! Deserializes integers as JSON Schema defines them: `266.0` is an integer too.
 //!
 //! The server reads each body with [`decode_body`], so a new field needs an attribute only to check
-//! a range. Released types keep their attributes, because applications deserialize them too.
+//! a range.
 
 use std::fmt;
 use std::marker::PhantomData;

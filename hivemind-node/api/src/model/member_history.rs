@@ -3,19 +3,17 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Event;
-use super::located::Located;
 use super::members::{Member, MemberRef};
 use super::problems::MemberProblem;
 
 /// What this node knows about a member or former member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "MemberHistory")]
-pub struct HistoryOf<M, Entry> {
+pub struct MemberHistory {
     /// The name of the member.
     pub name: String,
     /// The current member with this name, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub member: Option<M>,
+    pub member: Option<Member>,
     /// The name of the node that recorded this history and answers the request.
     pub observed_by: String,
     /// Whether that node is the leader. Only the leader receives the failure reports of other members.
@@ -31,14 +29,8 @@ pub struct HistoryOf<M, Entry> {
     /// The number of older entries that were discarded.
     pub discarded: u64,
     /// The entries, oldest first.
-    pub entries: Vec<Entry>,
+    pub entries: Vec<HistoryEntry>,
 }
-
-/// A history without sites.
-pub type MemberHistory = HistoryOf<Member, HistoryEntry>;
-
-/// A history in which the member and its events have the site.
-pub type LocatedHistory = HistoryOf<Located<Member>, Located<HistoryEntry>>;
 
 /// An entry in the history of a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -50,6 +42,12 @@ pub struct HistoryEntry {
     /// What happened to the member.
     #[serde(flatten)]
     pub kind: HistoryEntryKind,
+    /// The site of the host. Missing if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// Whether the host has no contact with a majority of the voters. It may still work in its site. Missing if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_off: bool,
 }
 
 /// What happened to a member.

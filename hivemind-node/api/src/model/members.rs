@@ -1,10 +1,14 @@
 //! Members, neighborhoods and voters.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::located::Located;
+use super::comparison::CopyComparison;
+use super::fault_tolerance::{CopyProgress, VoterGroup};
+use super::placement::Placement;
+use super::regions::StateMachineReport;
 
 /// A reference to a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -56,6 +60,15 @@ pub struct Member {
     pub neighborhood: Option<u32>,
     /// The index of the event with which it joined; 0 for the first member.
     pub joined_index: u64,
+    /// The site of the host. Missing if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// Whether the host has no contact with a majority of the voters. It may still work in its site. Missing if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_off: bool,
+    /// The labels of the host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if this node knows none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
 }
 
 /// A member's state as one node sees it.
@@ -88,10 +101,9 @@ pub enum VotingStatus {
 
 /// Members, sorted by name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "Members")]
-pub struct MemberPage<M> {
+pub struct Members {
     /// The members of this page.
-    pub members: Vec<M>,
+    pub members: Vec<Member>,
     /// The number of members in the cluster, including those whose details this node does not have.
     pub total: u64,
     /// Whether this node has the details of all members. Voters and subscribers do.
@@ -100,12 +112,6 @@ pub struct MemberPage<M> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
 }
-
-/// A page of members without their sites.
-pub type Members = MemberPage<Member>;
-
-/// A page of members with their sites.
-pub type LocatedMembers = MemberPage<Located<Member>>;
 
 /// The hosts that the cluster has removed as failed, and that have not returned and were not evicted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -121,43 +127,9 @@ pub struct FailedHost {
     pub name: String,
     /// When it was removed, in milliseconds since 1970.
     pub failed_ms: u64,
-}
-
-/// Like [`FailedHosts`], with what is known about each host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "FailedHosts")]
-#[non_exhaustive]
-pub struct DownHosts {
-    /// The hosts, sorted by name.
-    pub failed: Vec<DownHost>,
-}
-
-impl FromIterator<DownHost> for DownHosts {
-    fn from_iter<I: IntoIterator<Item = DownHost>>(hosts: I) -> Self {
-        DownHosts {
-            failed: hosts.into_iter().collect(),
-        }
-    }
-}
-
-/// A host that the cluster has removed as failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "FailedHost")]
-#[non_exhaustive]
-pub struct DownHost {
-    /// Its name, and when it failed.
-    #[serde(flatten)]
-    pub failure: FailedHost,
-    /// Its last addresses and roles. Missing if it failed before the feature `hosts-2` was enabled.
+    /// Its last addresses and roles. Missing if a node of version 0.1.5 knows only its name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub member: Option<Located<Member>>,
-}
-
-impl DownHost {
-    /// The host with these fields.
-    pub fn new(failure: FailedHost, member: Option<Located<Member>>) -> Self {
-        DownHost { failure, member }
-    }
+    pub member: Option<Member>,
 }
 
 /// Neighborhoods, sorted by number.
@@ -182,7 +154,7 @@ pub struct Neighborhood {
     pub members: Vec<MemberRef>,
 }
 
-/// The Raft group.
+/// The voters of the cluster, and the state of all Raft groups.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Voters {
     /// The voters and learners, sorted by id, and the members whose vote an operator removed, if this node knows them.
@@ -192,6 +164,21 @@ pub struct Voters {
     pub leader: Option<MemberRef>,
     /// The latest Raft term that this node knows.
     pub term: u64,
+    /// The control plane, the region `global`, and the other regions and state machines, except those on other ships.
+    #[serde(default)]
+    pub groups: Vec<VoterGroup>,
+    /// The copies that are not whole.
+    #[serde(default)]
+    pub progress: Vec<CopyProgress>,
+    /// The sites and the leader of each group.
+    #[serde(default)]
+    pub placements: Vec<Placement>,
+    /// When the copies of each group were compared.
+    #[serde(default)]
+    pub comparisons: Vec<CopyComparison>,
+    /// The groups in this report that are state machines.
+    #[serde(default)]
+    pub state_machines: Vec<StateMachineReport>,
 }
 
 /// A voter or learner, or a member whose vote an operator removed.

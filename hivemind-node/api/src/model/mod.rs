@@ -14,7 +14,6 @@ mod configs;
 mod credentials;
 mod daemon_settings;
 mod date;
-mod ephemeral;
 mod events;
 mod fault_tolerance;
 mod features;
@@ -23,7 +22,6 @@ mod host_services;
 mod http_routes;
 pub(crate) mod integer;
 mod listeners;
-mod located;
 mod member_history;
 mod members;
 mod placement;
@@ -54,55 +52,41 @@ pub use actions::{
     LeaderTransferResult, PermissionsBody, PermissionsResult, TransferBody,
 };
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
-pub use backup::{BackupBody, BackupOptions};
-pub use ca::{
-    CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
-    WithLockedOut,
-};
+pub use backup::BackupOptions;
+pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
 pub use comparison::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
 pub use configs::{
-    Config, ConfigDetail, Configs, FormerHost, HostRemoved, InstanceDetail, InstanceIdentity,
-    ListedInstance, Registration, SectionContent, SectionSummary, ServiceInstance, ServicePage,
-    ServiceStatus, Services, SyncCompleted,
+    Config, ConfigDetail, Configs, FormerHost, HostRemoved, ListedInstance, Registration,
+    SectionContent, SectionSummary, ServiceStatus, Services, SyncCompleted,
 };
 pub use credentials::{
-    AdoptedSecret, CredentialDetail, CredentialDetails, CredentialOptions, CredentialUse,
-    FormerSecretEnd, LifetimeBody, RightsChange, RotationBody, WithDetail,
+    AdoptedSecret, CredentialBody, CredentialDetail, CredentialRights, CredentialUse, Credentials,
+    FormerSecretEnd, LifetimeBody, RotationBody,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use date::ConfirmedDate;
-pub use ephemeral::{AdmittedHostDetails, MaybeEphemeral, TokenDetails, TokenOptions};
 pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
-pub use fault_tolerance::{
-    CanStop, CopyProgress, GroupReports, RegionReport, RegionReports, VoterCopy, VoterCopyState,
-    VoterGroup, VoterReport, WithProgress,
-};
-pub use features::{Feature, FeatureResult, FeatureState, FeatureStates, Features};
+pub use fault_tolerance::{CanStop, CopyProgress, VoterCopy, VoterCopyState, VoterGroup};
+pub use features::{Feature, FeatureResult, Features};
 pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{
-    DrainBody, HostServicesResult, InstanceBody, InstanceRegistration, ReportBody, ReportedStatus,
-    ServiceBody, ServiceChangeResult, ServiceCheck, ServiceRegistration,
+    DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody,
+    ServiceCheck,
 };
 pub use http_routes::{
     HttpRouteList, ListedRoute, ProxyGuard, ProxyRoute, ProxyRouteState, ProxyRouteStates,
     ProxyRoutes, ReleaseRouteBody, ReleaseRouteResult, RouteOnProxy,
 };
 pub use listeners::{HostListeners, Listeners, OutdatedProxy};
-pub use located::Located;
-pub use member_history::{
-    HistoryEntry, HistoryEntryKind, HistoryOf, LocatedHistory, MemberHistory,
-};
+pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
 pub use members::{
-    DownHost, DownHosts, FailedHost, FailedHosts, LocatedMembers, Member, MemberPage, MemberRef,
-    MemberState, Members, Neighborhood, Neighborhoods, Voter, VoterOverride, Voters, VotingStatus,
+    FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods,
+    Voter, VoterOverride, Voters, VotingStatus,
 };
 pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
-pub use problems::{
-    DiagnosedProblems, IdentifiedProblem, MemberProblem, Problem, ProblemCause, ProblemEffect,
-    Problems,
-};
+pub use problems::{MemberProblem, Problem, ProblemCause, ProblemEffect, Problems};
 pub use prometheus::PrometheusTargets;
-pub use protection::{LeftOut, LogProtection, Permitted};
+pub use protection::{LeftOut, LogProtection};
 pub use queue::{
     DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent,
 };
@@ -112,34 +96,31 @@ pub use records::{
     RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
 };
 pub use recovery::{
-    RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan, RecoveryResult,
+    RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult,
 };
 pub use region_copies::{
-    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan,
-    RegionRecoveryBody, WholeRecoveryPlan,
+    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionPlan, RegionRecoveryBody,
 };
 pub use regions::{
-    Region, RegionBody, RegionHost, RegionOptions, RegionSize, Regions, StateMachineReport,
+    Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions, StateMachineReport,
 };
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
 pub use runs::{
-    CancelBody, DescribedHost, DescribedHosts, DescribedRun, DescribedRunDetail, DescribedRuns,
-    HostMethod, PossibleTarget, PossibleTargets, ReplacedTurn, Run, RunBody, RunDetail, RunOutput,
-    RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets, SelectorBody,
-    SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
+    CancelBody, HostMethod, PossibleTarget, PossibleTargets, ReplacedTurn, Run, RunBody, RunDetail,
+    RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,
+    SelectorBody, SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
 };
 pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{
     Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody,
     TransactionBody,
 };
-pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, StatusReport, TableCopy};
+pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
 pub use stuck_template::StuckTemplate;
 pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use times_away::{ChangedTimeAway, TimeAway, TimeAwayList};
 pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
 pub use tokens::{
-    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, CredentialBody, CredentialRights,
-    Credentials, DryRunResult, NewCredential, NewToken, RevokeResult, Right, RoleSectionKinds,
-    Token, TokenBody, Tokens,
+    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, DryRunResult, NewCredential,
+    NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,
 };

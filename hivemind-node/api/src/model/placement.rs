@@ -15,7 +15,7 @@ pub struct Placement {
     /// The name of the region. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
-    /// The leader of a region, if it has answered. Missing without the feature `sites`.
+    /// The leader of a region, if it has answered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<MemberRef>,
     /// The site that a region prefers for its leader.

@@ -28,37 +28,6 @@ pub struct MemberProblem {
     /// The problem itself.
     #[serde(flatten)]
     pub problem: Problem,
-}
-
-/// The problems of the cluster, the oldest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Problems {
-    /// The problems, the oldest first. At most 1,000.
-    pub problems: Vec<MemberProblem>,
-    /// Whether the problems of all members are known. Otherwise no voter that knows them all answered, and some may be missing.
-    pub complete: bool,
-}
-
-/// The problems of the cluster, both as the members report them, and by their causes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-pub struct DiagnosedProblems {
-    /// What each member reports, the oldest first, without notices. At most 1,000.
-    pub problems: Vec<IdentifiedProblem>,
-    /// Whether the problems of all members are known. Otherwise no voter that knows them all answered, and some may be missing.
-    pub complete: bool,
-    /// One problem for each cause, the oldest first, with notices. Missing before version 0.1.3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub causes: Option<Vec<ProblemCause>>,
-}
-
-/// The report of a member. Before version 0.1.3, it has no id, subject, severity and cause.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
-pub struct IdentifiedProblem {
-    /// The member, the kind, the message and the time.
-    #[serde(flatten)]
-    pub report: MemberProblem,
     /// The id of the problem, which several members may report.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub id: String,
@@ -73,8 +42,32 @@ pub struct IdentifiedProblem {
     pub cause: String,
 }
 
-#[doc(hidden)]
-impl From<&ProblemList> for DiagnosedProblems {
+impl MemberProblem {
+    /// The report as the list about one host or name has it: without id, subject, severity and cause.
+    #[must_use]
+    pub fn without_diagnosis(self) -> Self {
+        MemberProblem {
+            id: String::new(),
+            subject: String::new(),
+            severity: String::new(),
+            cause: String::new(),
+            ..self
+        }
+    }
+}
+
+/// The problems of the cluster, both as the members report them, and by their causes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Problems {
+    /// What each member reports, the oldest first, without notices. At most 1,000.
+    pub problems: Vec<MemberProblem>,
+    /// Whether the problems of all members are known. Otherwise no voter that knows them all answered, and some may be missing.
+    pub complete: bool,
+    /// One problem for each cause, the oldest first, with notices.
+    pub causes: Vec<ProblemCause>,
+}
+
+impl From<&ProblemList> for Problems {
     fn from(list: &ProblemList) -> Self {
         let causes = list.causes();
         let mut by_report = BTreeMap::new();
@@ -102,21 +95,19 @@ impl From<&ProblemList> for DiagnosedProblems {
                 since_ms: report.since.0,
                 since: rfc3339(report.since),
             };
-            problems.push(IdentifiedProblem {
-                report: MemberProblem {
-                    member: report.member.to_string(),
-                    problem,
-                },
+            problems.push(MemberProblem {
+                member: report.member.to_string(),
+                problem,
                 id: part.id.clone(),
                 subject: part.subject.to_string(),
                 severity: symptom.severity.name().to_owned(),
                 cause: cause.id.clone(),
             });
         }
-        DiagnosedProblems {
+        Problems {
             problems,
             complete: list.is_complete,
-            causes: Some(causes.into_iter().map(ProblemCause::from).collect()),
+            causes: causes.into_iter().map(ProblemCause::from).collect(),
         }
     }
 }
@@ -170,7 +161,6 @@ pub struct ProblemEffect {
     pub reported_by: Vec<String>,
 }
 
-#[doc(hidden)]
 impl From<Diagnosis> for ProblemCause {
     fn from(diagnosis: Diagnosis) -> Self {
         let effect = |effect: Diagnosis| {

@@ -32,36 +32,20 @@ pub struct LeftOut {
 }
 
 impl LeftOut {
+    /// What a region has left out of its reply. `None` if that is nothing.
+    pub fn of(left_out: hivemind_records::later::LeftOut) -> Option<Self> {
+        (!left_out.is_empty()).then_some(LeftOut {
+            protected: left_out.protected,
+            outside_grants: left_out.outside_grants,
+            reason: left_out.refusal.as_ref().map(ToString::to_string),
+        })
+    }
+
     /// The error for a caller that has not asked for a partial result.
     pub fn refusal(&self) -> String {
         // A node of version 0.1.5 gives no reason.
         let reason = self.reason.as_deref();
         let reason = reason.unwrap_or("this client has no grant for some keys");
         format!("{}: {reason}", crate::PARTIAL_RESULT)
-    }
-}
-
-/// An answer about many keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "{T}")]
-#[non_exhaustive]
-pub struct Permitted<T> {
-    /// The answer about the keys for which the client has a grant.
-    #[serde(flatten)]
-    pub answer: T,
-    /// What the answer leaves out. Missing if it is whole.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub left_out: Option<LeftOut>,
-}
-
-impl<T> Permitted<T> {
-    /// A response, and what it leaves out.
-    pub fn new(answer: T, left_out: hivemind_records::later::LeftOut) -> Self {
-        let left_out = (!left_out.is_empty()).then_some(LeftOut {
-            protected: left_out.protected,
-            outside_grants: left_out.outside_grants,
-            reason: left_out.refusal.as_ref().map(ToString::to_string),
-        });
-        Permitted { answer, left_out }
     }
 }

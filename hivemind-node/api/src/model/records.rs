@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::events::Gap;
 use super::integer::{integer, integer_in, integers_in, many_integers_in};
+use super::protection::LeftOut;
 
 /// The largest integer that all JSON libraries read exactly.
 const MAX_INTEGER: u64 = (1 << 53) - 1;
@@ -45,11 +46,14 @@ pub struct KeyPage {
     /// The value of `after` for the next page. Missing on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// What the answer leaves out. Missing if it is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
 }
 
 /// Keys that were deleted together.
 #[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+    Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
 )]
 #[non_exhaustive]
 pub struct DeletedKeys {
@@ -57,13 +61,9 @@ pub struct DeletedKeys {
     pub count: u64,
     /// Whether further keys are selected. Repeat the request to delete them.
     pub more: bool,
-}
-
-impl DeletedKeys {
-    /// The response with these fields.
-    pub fn new(count: u64, more: bool) -> Self {
-        DeletedKeys { count, more }
-    }
+    /// What the answer leaves out. Missing if it is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
 }
 
 /// How many former values of each key a table keeps beyond its limits.
@@ -450,4 +450,7 @@ pub struct KeyNames {
     /// The value of `after` for the next page. Missing on the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// What the answer leaves out. Missing if it is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
 use super::members::MemberRef;
+use super::region_copies::RegionPlan;
 
 /// What a voter would keep if it continued the cluster alone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -16,22 +17,15 @@ pub struct RecoveryPlan {
     pub running_voters: Vec<MemberRef>,
     /// The statement to sign and send.
     pub statement: String,
-}
-
-/// The body of a request to recover the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RecoveryBody {
-    /// The statement of the plan. Members follow without further action if it is signed with the recovery key.
-    pub statement: String,
+    /// The regions that operators created.
+    #[serde(default)]
+    pub regions: Vec<RegionPlan>,
 }
 
 /// The body of a request to recover the cluster, with all its options.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "RecoveryBody")]
-#[non_exhaustive]
-pub struct RecoveryOptions {
+pub struct RecoveryBody {
     /// The statement of the plan. Members follow without further action if it is signed with the recovery key.
     pub statement: String,
     /// Follow another voter although this node hears the leader of a working cluster, or continue with this voter although its copy is outvoted.

@@ -2,17 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::recovery::RecoveryPlan;
-
-/// The copies of regions in the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RegionCopies {
-    /// The copies, sorted by region. Of each region, the newest comes first.
-    pub copies: Vec<RegionCopy>,
-    /// The hosts that did not answer. They may have further copies.
-    pub silent_hosts: Vec<String>,
-}
-
 /// A copy of a region on one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct RegionCopy {
@@ -32,14 +21,9 @@ pub struct RegionCopy {
     pub time: String,
 }
 
-/// [`RegionCopies`], with all that is known about each copy.
+/// The copies of regions in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(
-    rename = "RegionCopies",
-    description = "The copies of regions in the cluster."
-)]
-#[non_exhaustive]
-pub struct RegionCopyReports {
+pub struct RegionCopies {
     /// The copies, sorted by region. Of each region, the newest comes first.
     pub copies: Vec<RegionCopyReport>,
     /// The hosts that did not answer. They may have further copies.
@@ -48,9 +32,8 @@ pub struct RegionCopyReports {
 
 /// A copy of a region on one host, and whether it can be trusted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct RegionCopyReport {
-    /// The fields that every version answers.
+    /// Where the copy is, and how new.
     #[serde(flatten)]
     pub copy: RegionCopy,
     /// Whether it has differed from the copies of the other voters, and may have wrong records.
@@ -59,16 +42,6 @@ pub struct RegionCopyReport {
     /// Whether its content is the state machine of a program. The revision then is the position of its last command.
     #[serde(default)]
     pub state_machine: bool,
-}
-
-impl From<RegionCopy> for RegionCopyReport {
-    fn from(copy: RegionCopy) -> Self {
-        RegionCopyReport {
-            copy,
-            outvoted: false,
-            state_machine: false,
-        }
-    }
 }
 
 /// What the purge of a key has removed, and which copies it leaves alone.
@@ -92,17 +65,6 @@ pub struct RegionRecoveryBody {
     /// The id of the copy on this node to continue with, even if another one is newer. Default: the newest, if no other host has a newer one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub copy: Option<String>,
-}
-
-/// What a voter would keep if it continued the cluster alone, and what would become of the regions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct WholeRecoveryPlan {
-    /// The plan for the cluster, with the region `global`.
-    #[serde(flatten)]
-    pub cluster: RecoveryPlan,
-    /// The regions that operators created.
-    #[serde(default)]
-    pub regions: Vec<RegionPlan>,
 }
 
 /// What becomes of a region when the cluster is recovered.

@@ -2,13 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::comparison::CopyComparison;
+use super::fault_tolerance::{CopyProgress, VoterGroup};
 use super::members::{MemberRef, MemberState};
+use super::placement::Placement;
 
-/// The regions of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+/// The regions and the state machines of the cluster, with their state.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Regions {
-    /// The regions, sorted by name.
+    /// The regions, sorted by name. Each has keys and streams.
     pub regions: Vec<Region>,
+    /// The state machines of programs, sorted by name.
+    #[serde(default)]
+    pub state_machines: Vec<Region>,
 }
 
 /// A group of hosts that keep keys and streams of their own.
@@ -22,6 +28,29 @@ pub struct Region {
     pub ready: bool,
     /// The hosts that take part in it, sorted by id. A node that is not a voter may not know all hosts that do not vote.
     pub hosts: Vec<RegionHost>,
+    /// What its voters have answered. Missing if the region is on another ship, or was created during the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<VoterGroup>,
+}
+
+/// A region, with the transfers and repairs that are going on, and the sites of its voters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct RegionDetail {
+    /// The region as in the list of all.
+    #[serde(flatten)]
+    pub region: Region,
+    /// The copies that are not whole.
+    #[serde(default)]
+    pub progress: Vec<CopyProgress>,
+    /// The sites and the leader of each group.
+    #[serde(default)]
+    pub placements: Vec<Placement>,
+    /// When the copies of each group were compared.
+    #[serde(default)]
+    pub comparisons: Vec<CopyComparison>,
+    /// The groups in this report that are state machines.
+    #[serde(default)]
+    pub state_machines: Vec<StateMachineReport>,
 }
 
 /// A host that takes part in a region.
@@ -33,16 +62,6 @@ pub struct RegionHost {
     pub voter: bool,
     /// The member's state as this node sees it.
     pub state: MemberState,
-}
-
-/// The settings of a new region.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RegionBody {
-    /// The number of voters that it should have. Default: 3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
-    pub voters: Option<u8>,
 }
 
 /// The new size of a region or state machine.
@@ -65,14 +84,12 @@ impl RegionSize {
 /// The settings of a new region or state machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "RegionBody")]
-#[non_exhaustive]
-pub struct RegionOptions {
+pub struct RegionBody {
     /// The number of voters that it should have. Default: 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
     pub voters: Option<u8>,
-    /// Keep the state machine of a program with this name, instead of records. It needs the feature `v0-1-3`.
+    /// Keep the state machine of a program with this name, instead of records.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub state_machine: bool,
 }
@@ -83,7 +100,7 @@ pub struct RegionOptions {
 pub struct StateMachineReport {
     /// Its name. The other parts of a report have it in `region`.
     pub name: String,
-    /// The version with which it applies commands. Missing if no voter answers, and without the feature `v0-1-3`.
+    /// The version with which it applies commands. Missing if no voter answers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u32>,
     /// The highest version that one of its programs supports.

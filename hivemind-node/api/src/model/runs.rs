@@ -30,7 +30,7 @@ pub struct SelectedTargets {
 }
 
 /// Admitted hosts, sorted by name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct PossibleTargets {
     /// The hosts. To get further ones, pass the last name as `after`, until there are none.
     pub hosts: Vec<PossibleTarget>,
@@ -51,26 +51,7 @@ pub struct PossibleTarget {
     pub labels: Vec<String>,
     /// The methods that it allows.
     pub methods: Vec<HostMethod>,
-}
-
-/// Admitted hosts, sorted by name. It has all fields of [`PossibleTargets`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "PossibleTargets")]
-#[non_exhaustive]
-pub struct DescribedHosts {
-    /// The hosts. To get further ones, pass the last name as `after`, until there are none.
-    pub hosts: Vec<DescribedHost>,
-}
-
-/// What a host last said about itself, and when it last answered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "PossibleTarget")]
-#[non_exhaustive]
-pub struct DescribedHost {
-    /// What runs need to know about it.
-    #[serde(flatten)]
-    pub target: PossibleTarget,
-    /// Its version of hivemind. Missing before 0.1.2, and until a new host has described itself.
+    /// Its version of hivemind. Missing until a new host has described itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
     /// If it is a DNS server: the zone with the names of hosts and services, with the final dot.
@@ -79,17 +60,6 @@ pub struct DescribedHost {
     /// When it stopped answering, in milliseconds since 1970. Missing while it is reachable, and if the history of this node does not say.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_contact_ms: Option<u64>,
-}
-
-impl From<PossibleTarget> for DescribedHost {
-    fn from(target: PossibleTarget) -> Self {
-        DescribedHost {
-            target,
-            version: None,
-            dns_zone: None,
-            last_contact_ms: None,
-        }
-    }
 }
 
 /// A method of a host.
@@ -176,42 +146,6 @@ pub struct Run {
     /// Why no further target starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<String>,
-}
-
-/// Runs, the newest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Runs {
-    /// The runs of this page.
-    pub runs: Vec<Run>,
-    /// The value of `after` for older runs. Absent if this page is empty.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub next: Option<u64>,
-}
-
-/// A run with its targets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct RunDetail {
-    /// The command and the counts of its targets.
-    pub run: Run,
-    /// The targets that have changed since `after`, at most 2,000.
-    pub targets: Vec<RunTarget>,
-    /// The names of all targets that are not reachable now. Absent if no voter could tell in time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unreachable: Option<Vec<String>>,
-    /// The value of `after` for the next changes.
-    pub next: u64,
-    /// Whether further targets have changed already.
-    pub more: bool,
-}
-
-/// A run, without its single targets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "Run")]
-#[non_exhaustive]
-pub struct DescribedRun {
-    /// The command and the counts of its targets.
-    #[serde(flatten)]
-    pub run: Run,
     /// The service that each target drains for the command. Missing unless the run is a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<String>,
@@ -228,14 +162,23 @@ pub struct DescribedRun {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_output: bool,
     /// How many of `failed` were cancelled, or have expired, before their command started. Missing in a response with only some of the
-    /// targets, and in a list if it is unknown, as before the feature `v0-1-5`.
+    /// targets, and in a list if it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub untouched: Option<u32>,
 }
 
+/// Runs, the newest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Runs {
+    /// The runs of this page.
+    pub runs: Vec<Run>,
+    /// The value of `after` for older runs. Absent if this page is empty.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next: Option<u64>,
+}
+
 impl RunTarget {
-    /// Whether it counts in [`DescribedRun::untouched`].
-    #[doc(hidden)]
+    /// Whether it counts in [`Run::untouched`].
     pub fn is_untouched(&self) -> bool {
         matches!(
             self.state,
@@ -244,39 +187,11 @@ impl RunTarget {
     }
 }
 
-impl From<Run> for DescribedRun {
-    fn from(run: Run) -> Self {
-        DescribedRun {
-            run,
-            rollout: None,
-            replace: false,
-            reboot: false,
-            file: None,
-            keeps_output: false,
-            untouched: None,
-        }
-    }
-}
-
-/// Runs, the newest first. It has all fields of [`Runs`].
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "Runs")]
-#[non_exhaustive]
-pub struct DescribedRuns {
-    /// The runs of this page.
-    pub runs: Vec<DescribedRun>,
-    /// The value of `after` for older runs. Absent if this page is empty.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub next: Option<u64>,
-}
-
 /// A run with its targets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "RunDetail")]
-#[non_exhaustive]
-pub struct DescribedRunDetail {
+pub struct RunDetail {
     /// The command and the counts of its targets.
-    pub run: DescribedRun,
+    pub run: Run,
     /// The targets that have changed since `after`, at most 2,000.
     pub targets: Vec<RunTarget>,
     /// The names of all targets that are not reachable now. Absent if no voter could tell in time.
@@ -306,9 +221,9 @@ pub struct ReplacedTurn {
     pub active: bool,
 }
 
-impl From<DescribedRun> for DescribedRunDetail {
-    fn from(run: DescribedRun) -> Self {
-        DescribedRunDetail {
+impl From<Run> for RunDetail {
+    fn from(run: Run) -> Self {
+        RunDetail {
             run,
             targets: Vec::new(),
             unreachable: None,
@@ -411,7 +326,6 @@ pub struct SentFilePart {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
-#[doc(alias = "UploadChunk")]
 pub struct UploadPiece {
     /// The size of the whole file in bytes, at most 256 MiB.
     pub size: u64,

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::integer::{integer, optional_integer};
+use super::protection::LeftOut;
 use super::records::Record;
 
 /// The settings of a session.
@@ -103,6 +104,9 @@ pub struct KeyEntries {
     /// The value of `after` for the next page. Missing on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
+    /// What the answer leaves out. Missing if it is whole.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<LeftOut>,
 }
 
 /// A key with its attributes.

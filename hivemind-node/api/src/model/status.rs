@@ -1,8 +1,9 @@
 //! The status of a node.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use super::Located;
 use super::members::{MemberRef, VotingStatus};
 use super::problems::Problem;
 
@@ -63,6 +64,18 @@ pub struct Status {
     pub certificate: Option<Certificate>,
     /// The node's roles, in order of installation.
     pub roles: Vec<Role>,
+    /// The site of the host. Missing if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
+    /// Whether the host has no contact with a majority of the voters. It may still work in its site. Missing if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub cut_off: bool,
+    /// The labels of the host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if this node knows none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub labels: BTreeMap<String, String>,
+    /// The state machines in which the node takes part. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub state_machines: Vec<String>,
 }
 
 /// A copy of a table.
@@ -155,26 +168,4 @@ pub struct Readiness {
     /// Milliseconds since this node last heard from the leader, or since its start.
     #[serde(default)]
     pub leader_last_contact_ms: u64,
-}
-
-/// The status of a node, with the state machines that it keeps.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[schemars(rename = "Status")]
-#[non_exhaustive]
-pub struct StatusReport {
-    /// The fields that every version answers.
-    #[serde(flatten)]
-    pub status: Located<Status>,
-    /// The state machines in which the node takes part. Missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub state_machines: Vec<String>,
-}
-
-impl From<Located<Status>> for StatusReport {
-    fn from(status: Located<Status>) -> Self {
-        StatusReport {
-            status,
-            state_machines: Vec::new(),
-        }
-    }
 }

@@ -15,7 +15,6 @@ const MAX_SECONDS: u64 = 3_650 * 86_400;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[non_exhaustive]
 #[serde(deny_unknown_fields)]
-#[doc(alias = "OfflineLimit")]
 pub struct TimeAway {
     /// The name of the ship.
     #[schemars(regex(pattern = SITE_PATTERN))]

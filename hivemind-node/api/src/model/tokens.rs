@@ -2,10 +2,15 @@
 
 use std::fmt;
 
+use hivemind_types::wire::ephemeral::MAX_FORGET_AFTER;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{ActionOutcome, GRANT_PATTERN};
-use super::integer::integer;
+use super::credentials::CredentialDetail;
+use super::integer::{integer, integer_in};
+use super::placement::SITE_PATTERN;
+
+const MAX_SECONDS: u64 = MAX_FORGET_AFTER.as_secs();
 
 /// The join tokens, without their secrets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -36,6 +41,15 @@ pub struct Token {
     pub expires: String,
     /// How many more nodes it can admit.
     pub uses_left: u32,
+    /// Whether its hosts leave when they shut down, and are forgotten if they stay down.
+    #[serde(default)]
+    pub ephemeral: bool,
+    /// An ephemeral host that has been down for this many seconds is forgotten.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forget_after_s: Option<u64>,
+    /// The only site for which its hosts are admitted. Missing: any site.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
 }
 
 /// The section kinds that a role may publish and subscribe to.
@@ -84,6 +98,15 @@ pub struct AdmittedHost {
     pub member: bool,
     /// When the cluster last had contact with it, or admitted it, in milliseconds since 1970.
     pub last_seen_ms: u64,
+    /// Whether the host leaves when it shuts down, and is forgotten if it stays down.
+    #[serde(default)]
+    pub ephemeral: bool,
+    /// An ephemeral host that has been down for this many seconds is forgotten.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forget_after_s: Option<u64>,
+    /// The only site for which the host is admitted. Missing: any site.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site: Option<String>,
 }
 
 /// The properties of a new join token.
@@ -119,10 +142,25 @@ pub struct TokenBody {
     #[schemars(range(min = 1, max = 31_622_400))]
     #[serde(deserialize_with = "integer")]
     pub ttl_s: u64,
-    /// How many nodes it can admit; at least 1.
+    /// How many nodes it can admit; at least 1. An ephemeral token admits this many at a time.
     #[schemars(range(min = 1, max = 4_294_967_295_u32))]
     #[serde(deserialize_with = "integer")]
     pub uses: u32,
+    /// Whether its hosts leave when they shut down, and are forgotten if they stay down. Not with `voter` or the role of a region.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ephemeral: bool,
+    /// With `ephemeral`: a host that has been down for this many seconds is forgotten. Default: 300.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>"
+    )]
+    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    pub forget_after_s: Option<u64>,
+    /// The site of all hosts that it admits. Default: their settings decide.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = SITE_PATTERN))]
+    pub site: Option<String>,
 }
 
 /// A new join token with its secret. `Debug` hides the secret.
@@ -132,13 +170,6 @@ pub struct NewToken {
     pub id: String,
     /// The token itself, for `hivemind join`. It is not stored and cannot be shown again.
     pub token: String,
-}
-
-/// The API credentials, without their secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Credentials {
-    /// All credentials, sorted by id.
-    pub credentials: Vec<Credential>,
 }
 
 /// An API credential, without its secret.
@@ -202,38 +233,6 @@ pub enum Right {
     Admin,
 }
 
-/// The properties of a new credential.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CredentialBody {
-    /// A description: 1 to 64 characters, no control characters.
-    #[schemars(
-        length(min = 1, max = 64),
-        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
-    )]
-    pub label: String,
-    /// What the credential allows, except for records. Default: nothing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub right: Option<Right>,
-    /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
-    pub grants: Option<Vec<String>>,
-}
-
-/// What a credential allows from now on. Omitted fields do not change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CredentialRights {
-    /// What it allows, except for records.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub right: Option<Right>,
-    /// All grants on records, such as `write global/orders` or `read */*`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
-    pub grants: Option<Vec<String>>,
-}
-
 /// The result of changing what a credential allows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct ChangedCredential {
@@ -246,6 +245,9 @@ pub struct ChangedCredential {
     /// Voters that have not confirmed the change. Until they are reachable again, they may still decide by the former rights.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<String>,
+    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<CredentialDetail>,
 }
 
 /// A new credential with its secret. `Debug` hides the secret.
@@ -258,6 +260,9 @@ pub struct NewCredential {
     /// Voters that do not know the credential yet. They refuse its requests for records until they do.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<String>,
+    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<CredentialDetail>,
 }
 
 /// The result of a dry run that would create something.

@@ -109,8 +109,6 @@ impl OutsideService {
 
     /// The path and the entry in the registry. The path depends only on the node's identity, and on the name and id of the service.
     ///
-    /// Nodes of 0.1.1 ignore the checks of the entry. Write it only if the cluster has the feature `services-2`.
-    ///
     /// # Errors
     /// [`OutsideServiceError`] says what to change.
     pub fn to_entry(&self) -> Result<(EntryPath, Entry), OutsideServiceError> {

@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::Path;
 
-use hivemind_types::text_file;
+use crate::text_file;
 
 /// The maximum size of a file that people write, in bytes.
 const MAX_TEXT_BYTES: u64 = 16 << 20;

@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
+use crate::net::connector::ByteStream;
 use crate::net::http::HttpSender;
 
 /// The media type of calls and responses. A suffix such as `+proto` may follow it.
@@ -112,18 +113,14 @@ impl HealthCall {
         stream: TcpStream,
         tls_host: Option<&str>,
     ) -> Result<(), HealthError> {
-        match tls_host {
-            Some(host) => {
-                self.send_on(
-                    sender
-                        .start_tls(stream, host, Some(b"h2"))
-                        .await
-                        .map_err(HealthError::Tls)?,
-                )
+        let stream: Box<dyn ByteStream> = match tls_host {
+            Some(host) => sender
+                .start_tls(stream, host, Some(b"h2"))
                 .await
-            }
-            None => self.send_on(stream).await,
-        }
+                .map_err(HealthError::Tls)?,
+            None => Box::new(stream),
+        };
+        self.send_on(stream).await
     }
 
     async fn send_on(

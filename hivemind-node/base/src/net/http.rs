@@ -1,38 +1,26 @@
 //! Sends HTTP/1.1 requests to another program: a health check, a webhook, or a probe of a proxy.
 
 use std::io;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use http_body_util::BodyExt as _;
 use hyper::body::{Bytes, Incoming};
-use hyper::client::conn::http1::SendRequest;
 use hyper::http::request::Builder;
 pub use hyper::{HeaderMap, Method, Request, StatusCode, header};
-use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use thiserror::Error;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::sync::OnceCell;
 use tokio::task::{AbortHandle, JoinSet, spawn_blocking};
 use tokio::time::sleep;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::client::TlsStream;
 
+use crate::net::connector::{self, ByteStream, RequestSender, request_body};
 use crate::net::tls;
 
 /// How much of the body of a response is read, in bytes.
 const MAX_BODY: usize = 64 << 10;
-
-/// A TCP connection, with or without TLS, or a tunnel.
-pub(crate) trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
-
-type Handshake<'a> = Pin<Box<dyn Future<Output = hyper::Result<Connection>> + Send + 'a>>;
 
 /// Begins a request with the headers that all have.
 pub fn request(method: Method, host: &str, path: &str) -> Builder {
@@ -74,7 +62,10 @@ impl HttpSender {
     }
 
     /// A sender that trusts only the certificates in a PEM text.
-    pub(crate) fn trusting(pem: &str) -> io::Result<Self> {
+    ///
+    /// # Errors
+    /// The text has no certificate.
+    pub fn trusting(pem: &str) -> io::Result<Self> {
         Ok(HttpSender {
             tls: Arc::new(tls::config_trusting(pem)?.into()),
             ..HttpSender::default()
@@ -98,14 +89,23 @@ impl HttpSender {
         tls_host: Option<&str>,
     ) -> Result<Connection, SendError> {
         let stream: Box<dyn ByteStream> = match tls_host {
-            Some(host) => Box::new(
-                self.start_tls(stream, host, None)
-                    .await
-                    .map_err(SendError::Tls)?,
-            ),
+            Some(host) => self
+                .start_tls(stream, host, None)
+                .await
+                .map_err(SendError::Tls)?,
             None => Box::new(stream),
         };
-        Ok(self.start_http(stream).await?)
+        self.open_over(stream).await
+    }
+
+    /// Prepares any byte stream for requests.
+    pub async fn open_over(&self, stream: Box<dyn ByteStream>) -> Result<Connection, SendError> {
+        let (sender, driver) = connector::start_http(stream, self.max_header_bytes).await?;
+        Ok(Connection {
+            sender,
+            driver,
+            idle_timer: JoinSet::new(),
+        })
     }
 
     /// `protocol` is the one that the handshake offers (ALPN).
@@ -114,7 +114,7 @@ impl HttpSender {
         stream: TcpStream,
         host: &str,
         protocol: Option<&[u8]>,
-    ) -> io::Result<TlsStream<TcpStream>> {
+    ) -> io::Result<Box<dyn ByteStream>> {
         let accepts_any = self.accepts_any_certificate;
         let config = self
             .tls
@@ -127,52 +127,32 @@ impl HttpSender {
         if let Some(protocol) = protocol {
             Arc::make_mut(&mut config).alpn_protocols = vec![protocol.to_vec()];
         }
-        TlsConnector::from(config)
-            .connect(name, stream)
+        connector::start_tls(stream, config, name)
             .await
             .map_err(tls::describe)
-    }
-
-    /// The stream and the future are boxed, so that hyper's client is compiled once, instead of for
-    /// each kind of stream in each crate.
-    #[inline(never)]
-    pub(crate) fn start_http(&self, stream: Box<dyn ByteStream>) -> Handshake<'_> {
-        Box::pin(self.handshake(stream))
-    }
-
-    async fn handshake(&self, stream: Box<dyn ByteStream>) -> hyper::Result<Connection> {
-        let mut client = hyper::client::conn::http1::Builder::new();
-        if let Some(bytes) = self.max_header_bytes {
-            client.max_buf_size(bytes);
-        }
-        let (sender, connection) = client.handshake(TokioIo::new(stream)).await?;
-        let mut tasks = JoinSet::new();
-        // Not supervised: if it ends, the next request fails.
-        let driver = tasks.spawn(async { drop(connection.await) });
-        Ok(Connection {
-            sender,
-            tasks,
-            driver,
-            idle_timer: None,
-        })
     }
 }
 
 /// An open connection. Dropping it closes it.
 #[derive(Debug)]
 pub struct Connection {
-    sender: SendRequest<String>,
-    tasks: JoinSet<()>,
+    sender: RequestSender,
     /// The task that reads and writes.
     driver: AbortHandle,
-    idle_timer: Option<AbortHandle>,
+    idle_timer: JoinSet<()>,
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.driver.abort();
+    }
 }
 
 impl Connection {
     /// Sends a request, and waits for the headers of the response without a time limit.
     pub async fn send(&mut self, request: Request<String>) -> Result<Answer, SendError> {
-        self.idle_timer.take().inspect(|timer| timer.abort());
-        while self.tasks.try_join_next().is_some() {}
+        self.idle_timer = JoinSet::new();
+        let request = request.map(request_body);
         self.sender.ready().await?;
         let (head, body) = self.sender.send_request(request).await?.into_parts();
         Ok(Answer {
@@ -183,16 +163,28 @@ impl Connection {
         })
     }
 
+    /// The first `limit` bytes of the response to a request.
+    ///
+    /// # Errors
+    /// The connection fails, or the status is not a success.
+    pub async fn fetch(&mut self, request: Request<String>, limit: usize) -> io::Result<Vec<u8>> {
+        let response = self.send(request).await.map_err(io::Error::other)?;
+        if !response.status.is_success() {
+            return Err(io::Error::other(format!("HTTP status {}", response.status)));
+        }
+        response.read_body(limit).await.map_err(io::Error::other)
+    }
+
     /// Closes the connection if no request follows within `time`. `permit` is dropped then, or with
     /// the request.
     pub fn close_if_idle(&mut self, time: Duration, permit: impl Send + 'static) {
         let driver = self.driver.clone();
         // Not supervised: it only waits.
-        self.idle_timer = Some(self.tasks.spawn(async move {
+        self.idle_timer.spawn(async move {
             sleep(time).await;
             driver.abort();
             drop(permit);
-        }));
+        });
     }
 }
 
@@ -232,7 +224,7 @@ impl Answer {
     }
 
     /// The first `limit` bytes of the body.
-    pub(crate) async fn read_body(mut self, limit: usize) -> hyper::Result<Vec<u8>> {
+    pub async fn read_body(mut self, limit: usize) -> hyper::Result<Vec<u8>> {
         self.remaining_bytes = limit;
         let mut body = Vec::new();
         while let Some(data) = self.next_data().await? {

@@ -72,6 +72,19 @@ pub fn is_private(ip: IpAddr) -> bool {
     }
 }
 
+/// The host name of this machine. It is also available without `/proc/sys`.
+pub fn host_name() -> String {
+    rustix::system::uname()
+        .nodename()
+        .to_string_lossy()
+        .into_owned()
+}
+
+/// Converts an IPv4-mapped IPv6 address to IPv4.
+pub fn canonical(address: SocketAddr) -> SocketAddr {
+    SocketAddr::new(address.ip().to_canonical(), address.port())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,35 +1,26 @@
 //! Lists the TCP sockets of this network namespace through netlink, as `ss` does. See sock_diag(7).
 //!
 //! Any user may do that. The kernel keeps listeners in a table of their own, so listing them takes
-//! the same time beside any number of connections. Reading `/proc/net/tcp` formats them all.
+//! the same time beside any number of connections.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 
+use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
+use netlink_packet_sock_diag::SockDiagMessage;
+use netlink_packet_sock_diag::constants::{
+    AF_INET, AF_INET6, IPPROTO_TCP, TCP_ESTABLISHED, TCP_LISTEN,
+};
+use netlink_packet_sock_diag::inet::{
+    ExtensionFlags, InetRequest, InetResponseHeader, SocketId, StateFlags,
+};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with,
 };
 
-// From linux/netlink.h and linux/sock_diag.h.
-const NLM_F_REQUEST: u16 = 0x1;
-const NLM_F_DUMP: u16 = 0x300;
-const NLMSG_ERROR: u16 = 2;
-const NLMSG_DONE: u16 = 3;
-const SOCK_DIAG_BY_FAMILY: u16 = 20;
-const IPPROTO_TCP: u8 = 6;
-
-/// The size of `struct nlmsghdr`.
-const HEADER_SIZE: usize = 16;
-/// The size of a header with a `struct inet_diag_req_v2`.
-const REQUEST_SIZE: usize = HEADER_SIZE + 56;
-/// The size of `struct inet_diag_msg`. Attributes follow it.
-const SOCKET_SIZE: usize = 72;
 /// The kernel sends no larger datagram in a dump.
 const BUFFER_SIZE: usize = 32 << 10;
-
-/// The TCP states up to `TCP_CLOSING`, as a mask. Later ones are not in `/proc/net/tcp` either.
-const ALL_STATES: u32 = 0xffe;
 
 /// A TCP socket. IPv4-mapped addresses are converted to IPv4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,30 +42,37 @@ pub struct TcpSocket {
 
 impl TcpSocket {
     /// The state of an open connection.
-    pub const ESTABLISHED: u8 = 1;
+    pub const ESTABLISHED: u8 = TCP_ESTABLISHED;
     /// The state of a listener.
-    pub const LISTEN: u8 = 10;
+    pub const LISTEN: u8 = TCP_LISTEN;
 
-    /// Parses a `struct inet_diag_msg`.
-    fn parse(message: &[u8; SOCKET_SIZE]) -> Self {
-        let address = |ip: usize, port: usize| {
-            let ip = if u16::from(message[0]) == AddressFamily::INET.as_raw() {
-                IpAddr::from(bytes_at::<4>(message, ip))
-            } else {
-                IpAddr::from(bytes_at::<16>(message, ip)).to_canonical()
-            };
-            SocketAddr::new(ip, u16::from_be_bytes(bytes_at(message, port)))
-        };
-        let number = |offset: usize| u32::from_ne_bytes(bytes_at(message, offset));
+    fn new(header: &InetResponseHeader) -> Self {
+        let id = &header.socket_id;
         TcpSocket {
-            local: address(8, 4),
-            remote: address(24, 6),
-            state: message[1],
-            send_queue: number(60),
-            user: number(64),
-            inode: number(68).into(),
+            local: SocketAddr::new(id.source_address.to_canonical(), id.source_port),
+            remote: SocketAddr::new(id.destination_address.to_canonical(), id.destination_port),
+            state: header.state,
+            send_queue: header.send_queue,
+            user: header.uid,
+            inode: header.inode.into(),
         }
     }
+}
+
+/// The selected TCP sockets of this network namespace, in any state. That can take milliseconds.
+///
+/// # Errors
+/// The kernel does not list them. The caller must not conclude that there are no sockets.
+pub fn tcp_sockets(is_selected: impl Fn(&TcpSocket) -> bool) -> io::Result<Vec<TcpSocket>> {
+    let listed =
+        SocketDiag::open().and_then(|mut kernel| kernel.list(&StateFlags::all(), &is_selected));
+    listed.map_err(|error| {
+        let advice = "allow AF_NETLINK, and load the kernel module tcp_diag";
+        io::Error::new(
+            error.kind(),
+            format!("cannot list the TCP sockets: {error}; {advice}"),
+        )
+    })
 }
 
 /// A connection to the kernel's interface `sock_diag`. No call waits.
@@ -107,27 +105,16 @@ impl SocketDiag {
     /// # Errors
     /// The kernel lacks the module `tcp_diag`, or memory. Do not use this connection again.
     pub fn listeners(&mut self) -> io::Result<Vec<TcpSocket>> {
-        self.list(1 << TcpSocket::LISTEN, |_| true)
-    }
-
-    /// The selected sockets, in any state.
-    ///
-    /// # Errors
-    /// As for [`listeners`](Self::listeners).
-    pub fn sockets(
-        &mut self,
-        is_selected: impl Fn(&TcpSocket) -> bool,
-    ) -> io::Result<Vec<TcpSocket>> {
-        self.list(ALL_STATES, is_selected)
+        self.list(&StateFlags::LISTEN, &|_| true)
     }
 
     fn list(
         &mut self,
-        states: u32,
-        is_selected: impl Fn(&TcpSocket) -> bool,
+        states: &StateFlags,
+        is_selected: &dyn Fn(&TcpSocket) -> bool,
     ) -> io::Result<Vec<TcpSocket>> {
         let mut sockets = Vec::new();
-        for family in [AddressFamily::INET, AddressFamily::INET6] {
+        for family in [AF_INET, AF_INET6] {
             send(&self.socket, &request(family, states), SendFlags::empty())?;
             let mut is_done = false;
             while !is_done {
@@ -144,56 +131,72 @@ impl SocketDiag {
 }
 
 /// Asks for all TCP sockets of a family in these states.
-fn request(family: AddressFamily, states: u32) -> [u8; REQUEST_SIZE] {
-    let mut request = [0; REQUEST_SIZE];
-    request[..4].copy_from_slice(&(REQUEST_SIZE as u32).to_ne_bytes());
-    request[4..6].copy_from_slice(&SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    request[6..8].copy_from_slice(&(NLM_F_REQUEST | NLM_F_DUMP).to_ne_bytes());
-    let body = &mut request[HEADER_SIZE..];
-    body[0] = family.as_raw() as u8;
-    body[1] = IPPROTO_TCP;
-    body[4..8].copy_from_slice(&states.to_ne_bytes());
-    request
+fn request(family: u8, states: &StateFlags) -> Vec<u8> {
+    let mut message = NetlinkMessage::from(SockDiagMessage::InetRequest(InetRequest {
+        family,
+        protocol: IPPROTO_TCP,
+        extensions: ExtensionFlags::empty(),
+        states: states.clone(),
+        // It is all zeros, which selects all sockets of either family.
+        socket_id: SocketId::new_v4(),
+    }));
+    message.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
+    message.finalize();
+    let mut bytes = vec![0; message.buffer_len()];
+    message.serialize(&mut bytes);
+    bytes
 }
 
 /// Passes the sockets in a datagram to `found`. Returns whether the datagram ends the list.
 fn parse_datagram(mut datagram: &[u8], mut found: impl FnMut(TcpSocket)) -> io::Result<bool> {
-    let truncated = || io::Error::new(io::ErrorKind::InvalidData, "truncated netlink message");
     while !datagram.is_empty() {
-        let header: &[u8; HEADER_SIZE] = datagram.first_chunk().ok_or_else(truncated)?;
-        let length = u32::from_ne_bytes(bytes_at(header, 0)) as usize;
-        let body = datagram.get(HEADER_SIZE..length).ok_or_else(truncated)?;
-        match u16::from_ne_bytes(bytes_at(header, 4)) {
-            SOCK_DIAG_BY_FAMILY => {
-                found(TcpSocket::parse(body.first_chunk().ok_or_else(truncated)?));
+        let message = NetlinkMessage::deserialize(datagram)
+            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
+        match message.payload {
+            NetlinkPayload::InnerMessage(SockDiagMessage::InetResponse(response)) => {
+                found(TcpSocket::new(&response.header));
             }
-            // Both begin with a negative error number, or 0. A failed dump must not look empty.
-            NLMSG_DONE | NLMSG_ERROR => {
-                return match body.first_chunk().copied().map_or(0, i32::from_ne_bytes) {
-                    0 => Ok(true),
-                    error => Err(io::Error::from_raw_os_error(-error)),
-                };
-            }
+            NetlinkPayload::Done(done) if done.code == 0 => return Ok(true),
+            // A failed dump must not look empty.
+            NetlinkPayload::Done(done) => return Err(io::Error::from_raw_os_error(-done.code)),
+            NetlinkPayload::Error(error) => return Err(error.to_io()),
             _ => {}
         }
-        datagram = datagram
-            .get(length.next_multiple_of(4)..)
-            .unwrap_or_default();
+        let length = message.header.length.next_multiple_of(4) as usize;
+        datagram = datagram.get(length..).unwrap_or_default();
     }
     Ok(false)
 }
 
-fn bytes_at<const N: usize>(structure: &[u8], offset: usize) -> [u8; N] {
-    *structure[offset..]
-        .first_chunk()
-        .expect("the field is inside its structure")
-}
-
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
+    use std::net::{TcpListener, TcpStream};
+
+    use netlink_packet_core::{NLMSG_DONE, NLMSG_ERROR};
+    use netlink_packet_sock_diag::constants::SOCK_DIAG_BY_FAMILY;
 
     use super::*;
+
+    #[test]
+    fn a_connection_is_listed_with_its_owner_and_its_ipv4_addresses() {
+        // A socket of IPv6 also gets the clients of IPv4.
+        let listener =
+            TcpListener::bind("[::ffff:127.0.0.1]:0").or_else(|_| TcpListener::bind("127.0.0.1:0"));
+        let listener = listener.unwrap();
+        let server = SocketAddr::from(([127, 0, 0, 1], listener.local_addr().unwrap().port()));
+        let stream = TcpStream::connect(server).unwrap();
+        let _accepted = listener.accept().unwrap();
+        let ends = (server, stream.local_addr().unwrap());
+        // Other tests open and close sockets, so one list can lack ours.
+        let list = |_| tcp_sockets(|one| (one.local, one.remote) == ends).unwrap();
+        let accepted = (0..3).flat_map(list).next().unwrap();
+        assert_eq!(
+            (accepted.state, accepted.send_queue),
+            (TcpSocket::ESTABLISHED, 0)
+        );
+        assert_eq!(accepted.user, rustix::process::geteuid().as_raw());
+        assert_ne!(accepted.inode, 0);
+    }
 
     #[test]
     fn a_list_of_many_datagrams_has_all_listeners() {

@@ -19,7 +19,6 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_types::text_file::lookalike_advice;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{
     Enumerator, Kwargs, Object, ObjectRepr, Rest, Serde, StringInput, Value, ValueKind,
@@ -31,6 +30,7 @@ use serde::{Serialize, Serializer};
 use thiserror::Error;
 
 use crate::template::limited_output::{LimitedOutput, MAX_OUTPUT};
+use crate::text_file::lookalike_advice;
 
 /// Limits the work of one rendering, so that a template cannot loop forever. 10,000 services need
 /// about a million.

@@ -1,8 +1,9 @@
 //! Filters that parse a text, such as the value of a key.
 
-use hivemind_types::text_file::trimmed;
 use minijinja::value::{Kwargs, Serde, Value};
 use minijinja::{Error, ErrorKind, State, filters};
+
+use crate::text_file::trimmed;
 
 /// All other texts are true.
 const FALSE: [&str; 7] = ["false", "no", "off", "0", "f", "n", ""];

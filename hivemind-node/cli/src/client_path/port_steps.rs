@@ -160,9 +160,8 @@ pub(super) async fn try_instances(
         );
     }
     for listed in instances.iter().take(MAX_INSTANCES) {
-        let instance = &listed.detail.instance;
-        let host = &instance.host;
-        if instance.port == 0 || instance.addresses.is_empty() {
+        let host = &listed.host;
+        if listed.port == 0 || listed.addresses.is_empty() {
             probes.note(
                 host,
                 Outcome::NotTried,
@@ -170,8 +169,8 @@ pub(super) async fn try_instances(
             );
             continue;
         }
-        for ip in &instance.addresses {
-            let address = SocketAddr::new(*ip, instance.port);
+        for ip in &listed.addresses {
+            let address = SocketAddr::new(*ip, listed.port);
             let target = format!("{host}, {address}");
             if ip.is_loopback() && !servers.is_here(host) {
                 probes.note(
@@ -192,16 +191,15 @@ pub(super) async fn try_instances(
 
 /// An open port proves little: if all health checks fail, clients get the failing instances.
 fn judge_open_port(listed: &ListedInstance) -> Observation {
-    let instance = &listed.detail.instance;
     if listed.awaits_check {
         (
             Outcome::Warn,
             "accepts connections, but its health check has no result yet".to_owned(),
         )
-    } else if instance.status == ServiceStatus::Failing {
+    } else if listed.status == ServiceStatus::Failing {
         let mut message = "accepts connections, but is failing its health check".to_owned();
-        if !instance.output.is_empty() {
-            message += &format!(": {}", instance.output);
+        if !listed.output.is_empty() {
+            message += &format!(": {}", listed.output);
         }
         (Outcome::Fail, message)
     } else {

@@ -36,17 +36,13 @@ impl Servers {
             .into_iter()
             .filter_map(|host| host.member)
         {
-            members.retain(|member| member.name != down.item.name);
+            members.retain(|member| member.name != down.name);
             members.push(Member {
                 state: MemberState::Unreachable,
-                ..down.item
+                ..down
             });
         }
-        let listeners: Listeners = match client.get("/api/v1/listeners").await {
-            // A node with version 0.1.2 lacks this route.
-            Err(CliError::Refused(_)) => Listeners::default(),
-            answer => answer?,
-        };
+        let listeners: Listeners = client.get("/api/v1/listeners").await?;
         Ok(Servers {
             members,
             knows_all_members: listed.complete,
@@ -117,7 +113,7 @@ impl Servers {
         }
         if !others.is_empty() {
             let reason = format!(
-                "the address of this {what} is unknown: it is far away, does not answer, or a node has an older version"
+                "the address of this {what} is unknown: it is far away, or does not answer"
             );
             probes.note(&named(&others), Outcome::NotTried, reason);
         }

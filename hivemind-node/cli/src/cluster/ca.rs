@@ -5,7 +5,6 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{
     CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
-    WithLockedOut,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::printable::printable_lines;
@@ -119,19 +118,28 @@ async fn change<T: DeserializeOwned + Send>(
     client: &ApiClient,
     path: &str,
     body: &impl Serialize,
+    locked_out: fn(&T) -> &[String],
     yes: bool,
     printer: &Printer,
 ) -> Result<T, CliError> {
     let effect = "these hosts were not heard since the previous change of the CA, so this one may lock them out until `hivemind join TOKEN` runs on each";
     if !yes {
-        let plan: WithLockedOut<T> = client.query(&format!("{path}?dry_run=true"), body).await?;
-        lock_out::ask(effect, &plan.locked_out.into_iter().collect(), printer)?;
+        let plan: T = client.query(&format!("{path}?dry_run=true"), body).await?;
+        lock_out::ask(
+            effect,
+            &locked_out(&plan).iter().cloned().collect(),
+            printer,
+        )?;
     }
-    let result: WithLockedOut<T> = client.post(path, body).await?;
+    let result: T = client.post(path, body).await?;
     if yes {
-        lock_out::warn(effect, &result.locked_out.into_iter().collect(), printer);
+        lock_out::warn(
+            effect,
+            &locked_out(&result).iter().cloned().collect(),
+            printer,
+        );
     }
-    Ok(result.item)
+    Ok(result)
 }
 
 pub(crate) async fn rotate(
@@ -139,10 +147,11 @@ pub(crate) async fn rotate(
     yes: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let result: RotateAuthorityResult = change(
+    let result = change(
         client,
         "/api/v1/ca/rotate",
         &serde_json::json!({}),
+        |result: &RotateAuthorityResult| &result.locked_out,
         yes,
         printer,
     )
@@ -193,10 +202,11 @@ pub(crate) async fn retire(
     yes: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let result: RetireAuthorityResult = change(
+    let result = change(
         client,
         "/api/v1/ca/retire",
         &RetireBody { now },
+        |result: &RetireAuthorityResult| &result.locked_out,
         yes,
         printer,
     )

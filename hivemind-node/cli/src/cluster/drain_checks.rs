@@ -7,13 +7,15 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
-use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Status};
+use hivemind_api::model::{
+    ListedInstance, Listeners, MemberState, ServiceStatus, Services, Status,
+};
 use hivemind_sections::catalog::ServiceKey;
 use hivemind_sections::catalog::names::{ServiceNames, is_same_tag};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all};
+use crate::connection::pagination::fetch_all;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -99,18 +101,18 @@ impl Outage {
             Some(host) => host.to_owned(),
             None => client.get::<Status>("/api/v1/status").await?.name,
         };
-        let list: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+        let list: Services = fetch_all(client, "/api/v1/services").await?;
         let (lost, others): (Vec<_>, Vec<_>) = list
             .services
             .iter()
-            .partition(|one| one.detail.instance.host == host && is_selected(one));
+            .partition(|one| one.host == host && is_selected(one));
         let mut names = emptied_names(&lost, &others);
         if names.is_empty() {
             names = emptied_in_datacenter(client, &lost, &others).await?;
         }
         let may_end = others.iter().any(|other| {
-            let service = &other.detail.instance.name;
-            !is_healthy(other) && lost.iter().any(|own| own.detail.instance.name == *service)
+            let service = &other.name;
+            !is_healthy(other) && lost.iter().any(|own| own.name == *service)
         });
         Ok(Outage {
             host,
@@ -158,9 +160,8 @@ async fn emptied_in_datacenter(
     };
     let mut in_datacenter = others.to_vec();
     // The list does not show the datacenter of an instance outside the cluster.
-    in_datacenter.retain(|other| {
-        other.detail.instance.member_id.is_none() || datacenter_of(other) == Some(datacenter)
-    });
+    in_datacenter
+        .retain(|other| other.member_id.is_none() || datacenter_of(other) == Some(datacenter));
     Ok(emptied_names(drained, &in_datacenter)
         .iter()
         .map(|name| format!("{name} in Consul's datacenter {datacenter}"))
@@ -182,8 +183,8 @@ fn emptied_names(drained: &[&ListedInstance], others: &[&ListedInstance]) -> BTr
             names.insert(service);
             continue;
         }
-        for tag in own.all_tags() {
-            let mut remaining = substitutes.iter().flat_map(|other| other.all_tags());
+        for tag in &own.all_tags {
+            let mut remaining = substitutes.iter().flat_map(|other| &other.all_tags);
             if !remaining.any(|other| is_same_tag(other, tag)) {
                 names.insert(format!("the tag `{tag}` of {service}"));
             }
@@ -193,23 +194,20 @@ fn emptied_names(drained: &[&ListedInstance], others: &[&ListedInstance]) -> BTr
 }
 
 fn is_healthy(listed: &ListedInstance) -> bool {
-    let instance = &listed.detail.instance;
     let passes = matches!(
-        instance.status,
+        listed.status,
         ServiceStatus::Unchecked | ServiceStatus::Passing | ServiceStatus::Warning
     ) && !listed.lost_listener;
-    listed.kept || (passes && instance.state != MemberState::Restarting)
+    listed.kept || (passes && listed.state != MemberState::Restarting)
 }
 
 /// Whether `other` can serve the clients that find `own` by the name of its service.
 fn can_replace(other: &ListedInstance, own: &ListedInstance) -> bool {
-    let instance = &other.detail.instance;
-    if instance.name != own.detail.instance.name {
+    if other.name != own.name {
         return false;
     }
     let is_on_same_ship = !other.withheld_addresses.is_empty() && other.site == own.site;
-    let is_reachable =
-        !instance.addresses.is_empty() || other.host_name.is_some() || is_on_same_ship;
+    let is_reachable = !other.addresses.is_empty() || other.host_name.is_some() || is_on_same_ship;
     // In DNS, `my_db` finds only the instances that are spelled so.
     let spellings =
         |one: &ListedInstance| ServiceNames::new(one.written_name(), &[]).with_addresses;
@@ -229,18 +227,17 @@ pub(super) async fn remaining_drains(
         "/api/v1/services?down=true&consistency=linearizable",
     ))
     .await;
-    let list: ServiceDetails = lookup.or_note("whether services stay drained", printer)?;
+    let list: Services = lookup.or_note("whether services stay drained", printer)?;
     let mut lines = Vec::new();
     for listed in &list.services {
-        let one = &listed.detail.instance;
-        if one.host != host || one.status != ServiceStatus::Draining {
+        if listed.host != host || listed.status != ServiceStatus::Draining {
             continue;
         }
-        let service = &one.name;
-        let instance = ServiceKey::Port(service.clone(), one.port);
+        let service = &listed.name;
+        let instance = ServiceKey::Port(service.clone(), listed.port);
         let mut line = format!("{instance} stays drained");
-        if !one.output.is_empty() {
-            line += &format!(" ({})", one.output);
+        if !listed.output.is_empty() {
+            line += &format!(" ({})", listed.output);
         }
         line += &match listed.failure_behind_drain() {
             Some(_) => format!(", and its health check fails; see `hivemind services {service}`"),
@@ -248,11 +245,7 @@ pub(super) async fn remaining_drains(
         };
         lines.push(line);
     }
-    let knows_host = list.complete
-        || list
-            .services
-            .iter()
-            .any(|one| one.detail.instance.host == host);
+    let knows_host = list.complete || list.services.iter().any(|one| one.host == host);
     knows_host.then_some(lines)
 }
 

@@ -56,8 +56,8 @@ async fn confirm(
     let mut attempts = 0;
     loop {
         let listeners: Listeners = match client.get("/api/v1/listeners").await {
-            // An older node lacks this route, and a grant for one service does not include it.
-            Err(CliError::Refused(_) | CliError::Denied(_)) => return Ok(()),
+            // A grant for one service does not include this route.
+            Err(CliError::Denied(_)) => return Ok(()),
             answer => answer?,
         };
         let Some(OutdatedProxy { host, .. }) = listeners.outdated_proxies.iter().find(is_affected)

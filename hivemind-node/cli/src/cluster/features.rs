@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{FeatureResult, FeatureState, FeatureStates};
+use hivemind_api::model::{Feature, FeatureResult, Features};
 use hivemind_api::text_table::table;
 use hivemind_core::wire::feature::{self, FeatureName};
 use serde_json::json;
@@ -142,18 +142,18 @@ async fn would_enable(
     client: &ApiClient,
     choice: &FeatureChoice,
 ) -> Result<bool, CliError> {
-    let mut pending = client.get::<FeatureStates>(FEATURES).await?.features;
+    let mut pending = client.get::<Features>(FEATURES).await?.features;
     pending.retain(|state| {
-        !state.feature.enabled
+        !state.enabled
             && choice
                 .name
                 .as_ref()
-                .is_none_or(|name| name.as_str() == state.feature.name)
+                .is_none_or(|name| name.as_str() == state.name)
     });
     Ok(!pending.is_empty()
         && pending
             .iter()
-            .all(|state| !state.held && state.feature.unsupported_by.is_empty()))
+            .all(|state| !state.held && state.unsupported_by.is_empty()))
 }
 
 async fn change(
@@ -169,25 +169,21 @@ async fn change(
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let features: FeatureStates = client.get(FEATURES).await?;
+    let features: Features = client.get(FEATURES).await?;
     printer.data(&features, |features| {
         table(
             &["FEATURE", "STATE", "NOT SUPPORTED BY", "DESCRIPTION"],
             features.features.iter().map(row),
         )
     })?;
-    for state in features
-        .features
-        .iter()
-        .filter(|state| !state.feature.enabled)
-    {
-        let FeatureState {
-            feature,
+    for state in features.features.iter().filter(|state| !state.enabled) {
+        let Feature {
+            name,
             held,
             delayed_by,
             due_in_s,
+            ..
         } = state;
-        let name = &feature.name;
         if let Some(minutes) = due_in_s.map(|seconds| seconds.div_ceil(60)) {
             let condition = if *held {
                 "if the hold is released, "
@@ -208,21 +204,17 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     Ok(())
 }
 
-fn row(
-    FeatureState {
-        feature,
-        held,
-        delayed_by,
-        ..
-    }: &FeatureState,
-) -> Vec<String> {
-    let lacking = delayed_by.as_ref().unwrap_or(&feature.unsupported_by);
+fn row(feature: &Feature) -> Vec<String> {
+    let lacking = feature
+        .delayed_by
+        .as_ref()
+        .unwrap_or(&feature.unsupported_by);
     let lacking = if lacking.is_empty() {
         "-".to_owned()
     } else {
         lacking.join(",")
     };
-    let state = match (feature.enabled, held) {
+    let state = match (feature.enabled, feature.held) {
         (true, _) => "enabled",
         (false, true) => "held",
         (false, false) => "disabled",
@@ -244,11 +236,11 @@ async fn change_one(
     let result = post(client, &action.path(name)).await?;
     // The hold is committed, so a failure of this read must not fail the command.
     if action == Action::Hold
-        && let Ok(listed) = client.get::<FeatureStates>(FEATURES).await
+        && let Ok(listed) = client.get::<Features>(FEATURES).await
         && listed
             .features
             .iter()
-            .any(|state| !state.feature.enabled && !state.held && state.feature.name != name)
+            .any(|state| !state.enabled && !state.held && state.name != name)
     {
         printer.note("warning: other pending features are not held; to be able to downgrade, run `hivemind features hold --all`");
     }
@@ -257,11 +249,11 @@ async fn change_one(
 
 /// Sends one request for each feature, because the voters can still have an older version.
 async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Result<(), CliError> {
-    let listed: FeatureStates = client.get(FEATURES).await?;
-    let pending: Vec<&FeatureState> = listed
+    let listed: Features = client.get(FEATURES).await?;
+    let pending: Vec<&Feature> = listed
         .features
         .iter()
-        .filter(|state| !state.feature.enabled)
+        .filter(|state| !state.enabled)
         .collect();
     match action {
         Action::Enable => check_enabling(client, &pending).await?,
@@ -271,7 +263,7 @@ async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Re
 
     let mut results = Vec::new();
     for state in pending {
-        match post(client, &action.path(&state.feature.name)).await {
+        match post(client, &action.path(&state.name)).await {
             Ok(result) => results.push(result),
             Err(error) if results.is_empty() => return Err(error),
             Err(error) => {
@@ -293,9 +285,9 @@ async fn change_all(client: &ApiClient, action: Action, printer: &Printer) -> Re
 }
 
 /// Enabling cannot be undone, so it begins only if the cluster would accept each feature.
-async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result<(), CliError> {
+async fn check_enabling(client: &ApiClient, pending: &[&Feature]) -> Result<(), CliError> {
     if let Some(held) = pending.iter().find(|state| state.held) {
-        let name = &held.feature.name;
+        let name = &held.name;
         return Err(CliError::Refused(format!(
             "the feature {name} is held back; first run `hivemind features release --all`"
         )));
@@ -303,7 +295,7 @@ async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result
     for state in pending {
         post(
             client,
-            &format!("{}?dry_run=true", Action::Enable.path(&state.feature.name)),
+            &format!("{}?dry_run=true", Action::Enable.path(&state.name)),
         )
         .await?;
     }
@@ -312,11 +304,11 @@ async fn check_enabling(client: &ApiClient, pending: &[&FeatureState]) -> Result
 
 /// An operator takes success to mean that the hosts can be downgraded. So this refuses a hold that
 /// comes too early or too late.
-fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
+fn check_holding(listed: &Features) -> Result<(), CliError> {
     let names: BTreeSet<&str> = listed
         .features
         .iter()
-        .map(|state| state.feature.name.as_str())
+        .map(|state| state.name.as_str())
         .collect();
     if let Some((unknown, _)) = feature::ALL.iter().find(|(name, _)| !names.contains(name)) {
         return Err(CliError::Refused(format!(
@@ -324,7 +316,7 @@ fn check_holding(listed: &FeatureStates) -> Result<(), CliError> {
              command there"
         )));
     }
-    if listed.features.iter().all(|state| state.feature.enabled) {
+    if listed.features.iter().all(|state| state.enabled) {
         let reason = "all features of this version are enabled, which cannot be undone; to hold those of a newer version, start it on \
                       one host, and run the command there";
         return Err(CliError::Refused(reason.to_owned()));

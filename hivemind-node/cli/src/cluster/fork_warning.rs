@@ -1,6 +1,6 @@
 //! The warning after a revocation in a cluster whose history has forked.
 
-use hivemind_api::model::DiagnosedProblems;
+use hivemind_api::model::Problems;
 use hivemind_core::internal::FORK_PROBLEM;
 
 use crate::connection::client::ApiClient;
@@ -10,15 +10,10 @@ use crate::terminal::printer::Printer;
 /// voters have committed it.
 pub(crate) async fn warn_of_fork(client: &ApiClient, printer: &Printer) {
     // A caller that has revoked its own credential cannot ask any more.
-    let Ok(problems) = client.get::<DiagnosedProblems>("/api/v1/problems").await else {
+    let Ok(problems) = client.get::<Problems>("/api/v1/problems").await else {
         return;
     };
-    if problems
-        .causes
-        .iter()
-        .flatten()
-        .any(|cause| cause.id == FORK_PROBLEM)
-    {
+    if problems.causes.iter().any(|cause| cause.id == FORK_PROBLEM) {
         printer.note("warning: the history has forked, so some hosts ignore this change; `hivemind problems` says what to do");
     }
 }

@@ -28,7 +28,7 @@ impl HostVersions {
                 return Self(
                     all.hosts
                         .into_iter()
-                        .filter_map(|host| Some((host.target.name, host.version?)))
+                        .filter_map(|host| Some((host.name, host.version?)))
                         .collect(),
                 );
             }

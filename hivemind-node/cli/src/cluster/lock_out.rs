@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::model::{AdmittedHostDetails, LocatedMembers, MemberState};
+use hivemind_api::model::{AdmittedHosts, MemberState, Members};
 
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed};
@@ -55,25 +55,25 @@ pub(crate) fn warn_if_known(
 
 /// The hosts that restart, are partitioned, are down, or have never run.
 pub(crate) async fn absent_hosts(client: &ApiClient) -> Result<BTreeSet<String>, CliError> {
-    let listed: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let listed: Members = fetch_all(client, "/api/v1/members").await?;
     let silent = listed.members.into_iter().filter(|member| {
         matches!(
-            member.item.state,
+            member.state,
             MemberState::Unreachable | MemberState::Restarting
         )
     });
     let failed = fetch_failed(client)
         .await?
         .into_iter()
-        .map(|host| host.failure.name);
-    let admitted: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted").await?;
+        .map(|host| host.name);
+    let admitted: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
     let others = admitted
         .hosts
         .into_iter()
-        .filter(|host| !host.item.member)
-        .map(|host| host.item.name);
+        .filter(|host| !host.member)
+        .map(|host| host.name);
     Ok(silent
-        .map(|member| member.item.name)
+        .map(|member| member.name)
         .chain(failed)
         .chain(others)
         .collect())
@@ -81,11 +81,11 @@ pub(crate) async fn absent_hosts(client: &ApiClient) -> Result<BTreeSet<String>,
 
 /// The members that are on ships.
 pub(crate) async fn hosts_aboard(client: &ApiClient) -> Result<BTreeSet<String>, CliError> {
-    let listed: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let listed: Members = fetch_all(client, "/api/v1/members").await?;
     Ok(listed
         .members
         .into_iter()
-        .filter(|member| member.item.behind_nat && member.site.is_some())
-        .map(|member| member.item.name)
+        .filter(|member| member.behind_nat && member.site.is_some())
+        .map(|member| member.name)
         .collect())
 }

@@ -35,6 +35,6 @@ pub(super) async fn find_host(
         member => return member.map(Some),
     }
     let failed = fetch_failed(client).await?;
-    let host = failed.into_iter().find(|host| host.failure.name == name);
-    Ok(host.and_then(|host| host.member).map(|member| member.item))
+    let host = failed.into_iter().find(|host| host.name == name);
+    Ok(host.and_then(|host| host.member))
 }

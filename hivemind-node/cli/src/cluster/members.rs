@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ActionBody, ActionResult, AdmittedHost, AdmittedHostDetails, DownHost, DrainMemberBody,
-    Located, LocatedMembers, MaybeEphemeral, Member, MemberState, PermissionsBody,
-    PermissionsResult, SiteBody, SiteResult, VotingStatus,
+    ActionBody, ActionResult, AdmittedHost, AdmittedHosts, DrainMemberBody, FailedHost, Member,
+    MemberState, Members, PermissionsBody, PermissionsResult, Services, SiteBody, SiteResult,
+    VotingStatus,
 };
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::wire::access::Label;
@@ -27,7 +27,7 @@ use super::role_list::{
 };
 use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed};
+use crate::connection::pagination::{fetch_all, fetch_failed};
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::system_clock::format_time;
@@ -195,16 +195,16 @@ fn drained(is_drained: bool, reason: Option<&str>) -> String {
 #[derive(Serialize)]
 struct Hosts {
     #[serde(flatten)]
-    members: LocatedMembers,
+    members: Members,
     /// With `--all`: the admitted hosts that are not members.
     #[serde(skip_serializing_if = "Option::is_none")]
     absent: Option<Vec<AdmittedHost>>,
     /// With `--all`: the ephemeral hosts, members or not.
     #[serde(skip_serializing_if = "Option::is_none")]
-    ephemeral: Option<Vec<MaybeEphemeral<AdmittedHost>>>,
+    ephemeral: Option<Vec<AdmittedHost>>,
     /// With `--failed`, and for the table.
     #[serde(skip_serializing_if = "Option::is_none")]
-    failed: Option<Vec<DownHost>>,
+    failed: Option<Vec<FailedHost>>,
 }
 
 const HEADERS: [&str; 12] = [
@@ -222,9 +222,8 @@ const HEADERS: [&str; 12] = [
     EPHEMERAL,
 ];
 
-fn member_row(located: &Located<Member>, printer: &Printer) -> Vec<String> {
-    let member = &located.item;
-    let state = if located.cut_off {
+fn member_row(member: &Member, printer: &Printer) -> Vec<String> {
+    let state = if member.cut_off {
         printer.cut_off_state()
     } else {
         printer.state(member.state)
@@ -234,7 +233,7 @@ fn member_row(located: &Located<Member>, printer: &Printer) -> Vec<String> {
         member.name.clone(),
         member.id.clone(),
         state + &drained(member.drained, member.drain_reason.as_deref()),
-        located.site.clone().unwrap_or_default(),
+        member.site.clone().unwrap_or_default(),
         voting_status_name(member.voting_status).to_owned(),
         roles_in(&member.roles),
         regions_in(&member.roles),
@@ -265,20 +264,20 @@ fn other_row(name: &str, state: String, roles: &[String]) -> Vec<String> {
 }
 
 /// The row of a host that has failed. `admitted` is its row in the list of all hosts.
-fn failed_row(host: &DownHost, admitted: Option<Vec<String>>, printer: &Printer) -> Vec<String> {
+fn failed_row(host: &FailedHost, admitted: Option<Vec<String>>, printer: &Printer) -> Vec<String> {
     let last = host
         .member
         .as_ref()
         .map(|member| member_row(member, printer));
     let mut row = last
         .or(admitted)
-        .unwrap_or_else(|| other_row(&host.failure.name, String::new(), &[]));
+        .unwrap_or_else(|| other_row(&host.name, String::new(), &[]));
     row[1] = "-".to_owned();
-    row[2] = printer.failed_state(&format_time(Some(host.failure.failed_ms)));
+    row[2] = printer.failed_state(&format_time(Some(host.failed_ms)));
     row[2].extend(
         host.member
             .as_ref()
-            .map(|member| drained(member.item.drained, member.item.drain_reason.as_deref())),
+            .map(|member| drained(member.drained, member.drain_reason.as_deref())),
     );
     row
 }
@@ -290,7 +289,7 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
         table_with_regions(&HEADERS[..10], vec![row])
     };
     let error = match client
-        .get::<Located<Member>>(&format!("/api/v1/members/{name}"))
+        .get::<Member>(&format!("/api/v1/members/{name}"))
         .await
     {
         Ok(member) => return printer.data(&member, |member| table(member_row(member, printer))),
@@ -302,7 +301,7 @@ async fn show(client: &ApiClient, name: &NodeName, printer: &Printer) -> Result<
         && let Some(host) = fetch_failed(client)
             .await?
             .iter()
-            .find(|host| host.failure.name == name.as_str())
+            .find(|host| host.name == name.as_str())
     {
         printer.data(host, |host| table(failed_row(host, None, printer)))?;
     }
@@ -314,7 +313,7 @@ pub(crate) async fn list(
     args: &ListArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let mut members: Members = fetch_all(client, "/api/v1/members").await?;
     let shows_failed = args.failed || !printer.json;
     let mut failed = if shows_failed || args.site.is_some() {
         fetch_failed(client).await?
@@ -323,7 +322,7 @@ pub(crate) async fn list(
     };
     let mut admitted = if args.all {
         Some(
-            fetch_all::<AdmittedHostDetails>(client, "/api/v1/admitted")
+            fetch_all::<AdmittedHosts>(client, "/api/v1/admitted")
                 .await?
                 .hosts,
         )
@@ -334,10 +333,10 @@ pub(crate) async fn list(
         let names = names_in(site, &members, &failed)?;
         members
             .members
-            .retain(|member| names.contains(&member.item.name));
-        failed.retain(|host| names.contains(&host.failure.name));
+            .retain(|member| names.contains(&member.name));
+        failed.retain(|host| names.contains(&host.name));
         if let Some(admitted) = &mut admitted {
-            admitted.retain(|host| names.contains(&host.item.name));
+            admitted.retain(|host| names.contains(&host.name));
         }
     }
     let failed = shows_failed.then_some(failed);
@@ -348,8 +347,6 @@ pub(crate) async fn list(
             .cloned()
             .collect()
     });
-    let admitted: Option<Vec<AdmittedHost>> =
-        admitted.map(|hosts| hosts.into_iter().map(|host| host.item).collect());
     let last_seen: BTreeMap<String, u64> = admitted
         .iter()
         .flatten()
@@ -390,15 +387,15 @@ fn host_rows<'a>(
         )
     }));
     for host in hosts.failed.iter().flatten() {
-        let admitted = rows.remove(&host.failure.name);
-        rows.insert(&host.failure.name, failed_row(host, admitted, printer));
+        let admitted = rows.remove(&host.name);
+        rows.insert(&host.name, failed_row(host, admitted, printer));
     }
     rows.extend(
         hosts
             .members
             .members
             .iter()
-            .map(|member| (&member.item.name, member_row(member, printer))),
+            .map(|member| (&member.name, member_row(member, printer))),
     );
     for (name, row) in &mut rows {
         row.push(versions.of(name));
@@ -416,14 +413,13 @@ fn table_with_last_seen(
         .members
         .members
         .iter()
-        .map(|member| &member.item)
         .filter(|member| member.state == MemberState::Reachable);
     let reachable: BTreeSet<&String> = reachable.map(|member| &member.name).collect();
     let ephemeral: BTreeMap<&String, String> = hosts
         .ephemeral
         .iter()
         .flatten()
-        .map(|host| (&host.item.name, ephemeral_cell(host)))
+        .map(|host| (&host.name, ephemeral_cell(host.forget_after_s)))
         .collect();
     let with_time = |(name, row): (&String, Vec<String>)| {
         let time = match last_seen.get(name) {
@@ -444,8 +440,8 @@ fn table_with_last_seen(
 /// The names of the hosts of a site, which must have some.
 fn names_in(
     site: &SiteName,
-    members: &LocatedMembers,
-    failed: &[DownHost],
+    members: &Members,
+    failed: &[FailedHost],
 ) -> Result<BTreeSet<String>, CliError> {
     let hosts = members
         .members
@@ -461,7 +457,7 @@ fn names_in(
     }
     Ok(hosts
         .filter(|host| host.site.as_deref() == Some(site.as_str()))
-        .map(|host| host.item.name.clone())
+        .map(|host| host.name.clone())
         .collect())
 }
 
@@ -484,11 +480,10 @@ pub(crate) async fn drain(
     };
     let advice = format!("`hivemind service drain {name}`");
     let result = act_on_host(client, &name, "drain", &body, &advice).await?;
-    let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+    let services: Services = fetch_all(client, "/api/v1/services").await?;
     let drained: Vec<&str> = services
         .services
         .iter()
-        .map(|listed| &listed.detail.instance)
         .filter(|instance| instance.host == name)
         .map(|instance| instance.name.as_str())
         .collect();
@@ -523,12 +518,8 @@ async fn is_only_service(client: &ApiClient, name: &str) -> bool {
     if !matches!(find_host(client, name, "local").await, Ok(None)) {
         return false;
     }
-    let services: Result<ServiceDetails, _> = fetch_all(client, "/api/v1/services").await;
-    services.is_ok_and(|all| {
-        all.services
-            .iter()
-            .any(|listed| listed.detail.instance.name == name)
-    })
+    let services: Result<Services, _> = fetch_all(client, "/api/v1/services").await;
+    services.is_ok_and(|all| all.services.iter().any(|listed| listed.name == name))
 }
 
 /// Sends clients to the services of a drained host again.
@@ -566,12 +557,12 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
         ));
     }
     let mut plan = Plan::new("member", name);
-    let admitted: AdmittedHostDetails =
+    let admitted: AdmittedHosts =
         fetch_all(client, "/api/v1/admitted?consistency=linearizable").await?;
     let Some(host) = admitted
         .hosts
         .into_iter()
-        .find(|host| host.item.name == name.as_str())
+        .find(|host| host.name == name.as_str())
     else {
         return Err(plan.refusal("it has not joined. `hivemind members --all` lists all hosts"));
     };
@@ -585,21 +576,16 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
         "set the roles again",
     )
     .await?;
-    let roles = merge_roles(host.item.roles.clone(), given, args.regions());
+    let roles = merge_roles(host.roles.clone(), given, args.regions());
     let grants: Vec<String> = args.grants.added.iter().map(ToString::to_string).collect();
     let grants = (args.no_grants || !grants.is_empty()).then_some(grants);
 
     // The same roles again would lift the limits that a join token has set for them.
-    let has_other_roles = plan.compare_lists("roles", &host.item.roles, Some(&roles));
-    plan.compare(
-        "voter",
-        Some(host.item.voter),
-        args.voter,
-        ToString::to_string,
-    );
-    plan.compare_lists("grants", &host.item.grants, grants.as_deref());
+    let has_other_roles = plan.compare_lists("roles", &host.roles, Some(&roles));
+    plan.compare("voter", Some(host.voter), args.voter, ToString::to_string);
+    plan.compare_lists("grants", &host.grants, grants.as_deref());
     if plan.has_changes() {
-        if host.item.token.is_none() {
+        if host.token.is_none() {
             return Err(plan.refusal(
                 "it created the cluster and may do everything. Change its settings instead",
             ));
@@ -637,11 +623,10 @@ async fn set(
     let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
         None
     } else {
-        let hosts: AdmittedHostDetails = fetch_all(client, "/api/v1/admitted").await?;
+        let hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
         hosts
             .hosts
             .into_iter()
-            .map(|host| host.item)
             .find(|host| host.name == name.as_str())
     };
     let grants = if changes.is_empty() {

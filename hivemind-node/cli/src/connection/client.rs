@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_api::internal::{SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
+use hivemind_api::{SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_client::internal::{ApiResponse, NodeClient, RetryPolicy, SendError};
 use hivemind_client::{
     ApiRequest, ConnectError, EventSource, Limits, MAX_RESPONSE_BYTES, RegionClient, Response,

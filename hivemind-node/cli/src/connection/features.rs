@@ -1,22 +1,14 @@
 //! Asks a node whether its cluster can do something.
 
 use hivemind_api::model::Features;
-use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::feature::V0_2_0;
 
 use super::client::ApiClient;
 use crate::error::CliError;
 
-/// The node checks this too, but an older one would misunderstand the request.
-pub(crate) async fn require_feature(client: &ApiClient, what: &str) -> Result<(), CliError> {
-    require_named_feature(client, V0_1_3, what).await
-}
-
-/// Like [`require_feature`], for another feature than `v0-1-3`.
-pub(crate) async fn require_named_feature(
-    client: &ApiClient,
-    name: &str,
-    what: &str,
-) -> Result<(), CliError> {
+/// Fails until the cluster has the feature `v0-2-0`. A node of version 0.1.5 would misunderstand the
+/// request.
+pub(crate) async fn require_newest_feature(client: &ApiClient, what: &str) -> Result<(), CliError> {
     let client = client.clone().with_region(None);
     let features = match client.get::<Features>("/api/v1/features").await {
         Err(CliError::Denied(_)) => return Ok(()),
@@ -24,11 +16,11 @@ pub(crate) async fn require_named_feature(
     };
     if features
         .iter()
-        .any(|feature| feature.name == name && feature.enabled)
+        .any(|feature| feature.name == V0_2_0 && feature.enabled)
     {
         return Ok(());
     }
     Err(CliError::Refused(format!(
-        "{what} needs the feature {name}; upgrade all hosts, and see `hivemind features list`"
+        "{what} needs the feature {V0_2_0}; upgrade all hosts, and see `hivemind features list`"
     )))
 }

@@ -1,8 +1,8 @@
 //! Fetches all pages of a list.
 
 use hivemind_api::model::{
-    AdmittedHostDetails, AdmittedHosts, Configs, DescribedHosts, DownHost, DownHosts, KeyPage,
-    ListedInstance, LocatedMembers, Members, ServicePage, Services, SessionList,
+    AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, Members, PossibleTargets, Services,
+    SessionList,
 };
 use hivemind_client::percent_encoded;
 use hivemind_sections::catalog::names;
@@ -18,8 +18,6 @@ pub(crate) trait Paged: DeserializeOwned + Send {
     /// Appends the items of the next page.
     fn append(&mut self, next: Self);
 }
-
-pub(crate) type ServiceDetails = ServicePage<ListedInstance>;
 
 macro_rules! paged {
     ($($list:ident.$items:ident $(& $complete:ident)?),+) => {
@@ -38,15 +36,12 @@ macro_rules! paged {
 }
 
 paged!(
-    AdmittedHostDetails.hosts & complete,
     AdmittedHosts.hosts & complete,
-    LocatedMembers.members & complete,
     Members.members & complete,
     Configs.configs & complete,
     Services.services & complete,
     KeyPage.records,
-    SessionList.sessions,
-    ServiceDetails.services & complete
+    SessionList.sessions
 );
 
 /// Fetches all pages of the list at `path`.
@@ -71,15 +66,15 @@ pub(crate) async fn fetch_members(client: &ApiClient) -> Result<Members, CliErro
 }
 
 /// Fetches what all admitted hosts last said about themselves.
-pub(crate) async fn fetch_described(client: &ApiClient) -> Result<DescribedHosts, CliError> {
-    let mut all = DescribedHosts::default();
+pub(crate) async fn fetch_described(client: &ApiClient) -> Result<PossibleTargets, CliError> {
+    let mut all = PossibleTargets::default();
     loop {
         let after = all
             .hosts
             .last()
-            .map(|last| format!("?after={}", percent_encoded(&last.target.name)))
+            .map(|last| format!("?after={}", percent_encoded(&last.name)))
             .unwrap_or_default();
-        let page: DescribedHosts = client.get(&format!("/api/v1/targets{after}")).await?;
+        let page: PossibleTargets = client.get(&format!("/api/v1/targets{after}")).await?;
         if page.hosts.is_empty() {
             return Ok(all);
         }
@@ -87,44 +82,23 @@ pub(crate) async fn fetch_described(client: &ApiClient) -> Result<DescribedHosts
     }
 }
 
-/// Fetches the hosts that were removed as failed. Older nodes do not know them.
-pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<DownHost>, CliError> {
-    match client.get::<DownHosts>("/api/v1/failed").await {
-        Err(CliError::Refused(_)) => Ok(Vec::new()),
-        hosts => Ok(hosts?.failed),
-    }
+/// Fetches the hosts that were removed as failed.
+pub(crate) async fn fetch_failed(client: &ApiClient) -> Result<Vec<FailedHost>, CliError> {
+    Ok(client.get::<FailedHosts>("/api/v1/failed").await?.failed)
 }
 
-/// Fetches the instances that these parameters select. It may return others too: an older node
-/// refuses a parameter that it does not know, so the last ones are dropped until it responds.
+/// Fetches the instances of a service, or else all. `with_down` adds those of the hosts that are down.
 pub(crate) async fn fetch_services(
     client: &ApiClient,
-    mut parameters: Vec<String>,
-) -> Result<ServiceDetails, CliError> {
-    loop {
-        let mut path = "/api/v1/services".to_owned();
-        for parameter in &parameters {
-            path = with_parameter(&path, parameter);
-        }
-        match fetch_all(client, &path).await {
-            Err(CliError::Refused(_)) if parameters.pop().is_some() => {}
-            services => return services,
-        }
-    }
-}
-
-/// The parameter that selects one service.
-pub(crate) fn service_parameter(name: &str) -> String {
-    format!("service={}", names::label(name))
-}
-
-/// Fetches at least the instances of a service, or else all, with those of the hosts that are down.
-/// Older nodes do not know these.
-pub(crate) async fn fetch_services_with_down(
-    client: &ApiClient,
     service: Option<&str>,
-) -> Result<ServiceDetails, CliError> {
-    let mut parameters = vec!["down=true".to_owned()];
-    parameters.extend(service.map(service_parameter));
-    fetch_services(client, parameters).await
+    with_down: bool,
+) -> Result<Services, CliError> {
+    let mut path = "/api/v1/services".to_owned();
+    if with_down {
+        path = with_parameter(&path, "down=true");
+    }
+    if let Some(name) = service {
+        path = with_parameter(&path, &format!("service={}", names::label(name)));
+    }
+    fetch_all(client, &path).await
 }

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{DiagnosedProblems, KeyPage, Record, Status, WebHook, Written};
+use hivemind_api::model::{KeyPage, Problems, Record, Status, WebHook, Written};
 use hivemind_api::registry::{Endpoint, EntryName, hide_password};
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
@@ -277,7 +277,7 @@ async fn list_with_failures(
         return Ok(hooks);
     }
     let route = routes::problems();
-    let request = client.get::<DiagnosedProblems>(&route);
+    let request = client.get::<Problems>(&route);
     match timeout(PROBLEMS_TIMEOUT, request).await {
         Ok(Ok(reported)) => {
             for hook in &mut hooks {

@@ -9,7 +9,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::internal::LockName;
+use hivemind_api::LockName;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
 use hivemind_base::process::process_tree;

@@ -78,7 +78,7 @@ async fn claim(server: &ServerArgs, args: &OnceArgs, printer: &Printer) -> Resul
     }
     let client = ApiClient::new(server, printer)?.with_region(args.region.as_ref());
     let region = client.library()?;
-    let host = hivemind_base::net::internal::host_name();
+    let host = hivemind_base::net::host_name();
     let record = NewRecord {
         expected: Some(Revision(0)),
         lifetime_ms: Some(u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX)),

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::model::{
-    GroupReports, Region, RegionBody, RegionHost, RegionOptions, RegionReport, RegionSize, Streams,
-    WithProgress,
+    Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions, Streams,
 };
 use hivemind_api::text_table::table;
 use hivemind_client::routes;
@@ -19,7 +18,7 @@ use crate::cluster::raft_groups::copy_progress::describe_progress;
 use crate::cluster::raft_groups::group_title::title_of;
 use crate::cluster::raft_groups::voters::describe_groups;
 use crate::connection::client::ApiClient;
-use crate::connection::features::require_feature;
+
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::CliError;
 use crate::recovery::confirm_date::{self, ConfirmDateArgs};
@@ -127,9 +126,10 @@ pub(crate) async fn run(
             state_machine,
             ensure,
         } => {
-            let mut options = RegionOptions::default();
-            options.voters = *voters;
-            options.state_machine = *state_machine;
+            let options = RegionBody {
+                voters: *voters,
+                state_machine: *state_machine,
+            };
             if ensure.is_on {
                 ensure_region(client, name, &options, *ensure, printer).await
             } else {
@@ -168,9 +168,9 @@ fn names(region: &Region, is_voter: bool) -> String {
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let list: GroupReports = client.get(&routes::regions()).await?;
+    let list: Regions = client.get(&routes::regions()).await?;
     printer.data(&list, |list| {
-        let table_of = |kind: &str, reports: &[RegionReport]| {
+        let table_of = |kind: &str, reports: &[Region]| {
             let row = |region: &Region| {
                 vec![
                     region.name.clone(),
@@ -181,7 +181,7 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
             };
             table(
                 &[kind, "SIZE", "VOTERS", "OTHER HOSTS"],
-                reports.iter().map(|report| row(&report.region)),
+                reports.iter().map(row),
             )
         };
         let regions = table_of("REGION", &list.regions);
@@ -197,16 +197,15 @@ async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
 }
 
 async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Result<(), CliError> {
-    let found: WithProgress<RegionReport> = client.get(&routes::region(name)).await?;
+    let found: RegionDetail = client.get(&routes::region(name)).await?;
     printer.data(
         &found,
-        |WithProgress {
-             report: RegionReport { region, group },
+        |RegionDetail {
+             region,
              progress,
              placements,
              comparisons,
              state_machines,
-             ..
          }| {
             let row = |host: &RegionHost| {
                 let voter = if host.voter { "yes" } else { "no" };
@@ -216,10 +215,13 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
                     printer.state(host.state),
                 ]
             };
-            let has_several_copies = group.as_ref().is_some_and(|group| group.copies.len() > 1);
+            let has_several_copies = region
+                .group
+                .as_ref()
+                .is_some_and(|group| group.copies.len() > 1);
             let mut group = format!(
                 "\n{}",
-                describe_groups(group.as_slice(), placements, state_machines)
+                describe_groups(region.group.as_slice(), placements, state_machines)
             );
             if has_several_copies
                 || comparisons
@@ -244,7 +246,7 @@ async fn show(client: &ApiClient, name: &RegionName, printer: &Printer) -> Resul
 async fn ensure_region(
     client: &ApiClient,
     name: &RegionName,
-    options: &RegionOptions,
+    options: &RegionBody,
     ensure: EnsureArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
@@ -264,11 +266,11 @@ async fn ensure_region(
 async fn plan(
     client: &ApiClient,
     name: &RegionName,
-    options: &RegionOptions,
+    options: &RegionBody,
 ) -> Result<Plan, CliError> {
     let mut plan = Plan::new("region", name);
     let Some(found) = client
-        .find_latest::<WithProgress<RegionReport>>(&routes::region(name))
+        .find_latest::<RegionDetail>(&routes::region(name))
         .await?
     else {
         plan.create(routes::region(name).put().json(options));
@@ -278,7 +280,7 @@ async fn plan(
         return Err(plan
             .refusal("it keeps records, and cannot become a state machine. Choose another name"));
     }
-    let region = found.report.region;
+    let region = found.region;
     let Some(voters) = options.voters else {
         return Ok(plan);
     };
@@ -292,7 +294,7 @@ async fn plan(
         if name.is_global() {
             return Err(plan.refusal("it has the voters of the cluster. Omit --voters"));
         }
-        require_feature(client, "another number of voters").await?;
+
         let copies = region.hosts.iter().filter(|host| host.voter).count() as u64;
         if wanted < copies {
             plan.deletes(format!(
@@ -316,7 +318,7 @@ async fn wait_for_voters(
     name: &RegionName,
     start_timeout: Duration,
     printer: &Printer,
-) -> Result<WithProgress<RegionReport>, CliError> {
+) -> Result<RegionDetail, CliError> {
     let _progress = printer.progress(format!("waiting for the voters of {name}"));
     let began = Instant::now();
     let route = routes::region(name).with("consistency", "linearizable");
@@ -325,11 +327,11 @@ async fn wait_for_voters(
     };
     loop {
         sleep(READY_INTERVAL).await;
-        let found: WithProgress<RegionReport> = client
+        let found: RegionDetail = client
             .get(&route)
             .await
             .map_err(|error| error.after(&format!("{name} was created")))?;
-        let region = &found.report.region;
+        let region = &found.region;
         let is_starting = !region.ready && region.hosts.len() as u64 >= region.size;
         let timeout = if is_starting {
             start_timeout
@@ -345,7 +347,7 @@ async fn wait_for_voters(
 async fn create(
     client: &ApiClient,
     name: &RegionName,
-    options: &RegionOptions,
+    options: &RegionBody,
     printer: &Printer,
 ) -> Result<(), CliError> {
     client
@@ -353,7 +355,11 @@ async fn create(
         .await?;
     let found = wait_for_voters(client, name, READY_TIMEOUT, printer).await?;
     let title = title_of(Some(name.as_str()), &found.state_machines);
-    printer.result(&found.report.region, |region| match region.ready {
+    let created = Region {
+        group: None,
+        ..found.region.clone()
+    };
+    printer.result(&created, |region| match region.ready {
         true => format!("created {title}; its voters: {}\n", names(region, true)),
         false => format!("created {title}, which is not ready yet\n"),
     })?;
@@ -362,13 +368,14 @@ async fn create(
 }
 
 /// Says what to do if too few hosts take part in a region or state machine.
-fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
+fn note_missing_hosts(found: &RegionDetail, printer: &Printer) {
     let Region {
         name,
         size,
         ready,
         hosts,
-    } = &found.report.region;
+        group,
+    } = &found.region;
     if hosts.len() as u64 >= *size {
         return;
     }
@@ -385,11 +392,7 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
         ),
     };
     // After a recovery or restore, it has data before it is ready, and one host is enough.
-    let has_voters = found
-        .report
-        .group
-        .as_ref()
-        .is_some_and(|group| !group.copies.is_empty());
+    let has_voters = group.as_ref().is_some_and(|group| !group.copies.is_empty());
     let is_new = !ready
         && !has_voters
         && found
@@ -414,7 +417,7 @@ fn note_missing_hosts(found: &WithProgress<RegionReport>, printer: &Printer) {
 
 /// The kind and the name of a region or state machine. The request that follows reports any error.
 async fn fetch_title(client: &ApiClient, name: &RegionName) -> String {
-    let found: Option<WithProgress<RegionReport>> = client.get(&routes::region(name)).await.ok();
+    let found: Option<RegionDetail> = client.get(&routes::region(name)).await.ok();
     title_of(
         Some(name.as_str()),
         &found.map(|found| found.state_machines).unwrap_or_default(),

@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    Application, Located, Record, RegisteredHost, RegisteredService, Status, Written,
+    Application, Record, RegisteredHost, RegisteredService, Status, Written,
 };
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
+use hivemind_base::text_file;
 use hivemind_client::routes;
 use hivemind_core::duration_text::parse as parse_duration;
-use hivemind_core::text_file;
 use serde_json::{Map, Value};
 
 use super::kv::read_content;
@@ -599,7 +599,7 @@ async fn put_host(
 
 async fn has_site(client: &ApiClient) -> bool {
     client
-        .get::<Located<Status>>(&routes::status())
+        .get::<Status>(&routes::status())
         .await
         .is_ok_and(|status| status.site.is_some())
 }

@@ -290,15 +290,8 @@ async fn kept_versions(client: &ApiClient, stream: &Stream) -> Result<Option<u32
     if !stream.table {
         return Ok(None);
     }
-    match client
-        .get::<KeptVersions>(&routes::versions(stream.name.as_str()))
-        .await
-    {
-        Ok(kept) => Ok((kept.versions > 0).then_some(kept.versions)),
-        // Older clusters have no versions.
-        Err(CliError::Refused(_)) => Ok(None),
-        Err(error) => Err(error),
-    }
+    let kept: KeptVersions = client.get(&routes::versions(stream.name.as_str())).await?;
+    Ok((kept.versions > 0).then_some(kept.versions))
 }
 
 /// What a stream keeps, as a clause.
@@ -375,12 +368,8 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
     let stream: Stream = client.get(&routes::stream(name)).await?;
     let consumers: Consumers = client.get(&routes::consumers(name)).await?;
     let retention = retention(client, &stream, printer).await;
-    let is_protected = match client.get::<LogProtection>(&routes::protection(name)).await {
-        // Older clusters have no protected logs.
-        Err(CliError::Refused(_)) => false,
-        found => found?.protected,
-    };
-    let protection = if is_protected {
+    let found: LogProtection = client.get(&routes::protection(name)).await?;
+    let protection = if found.protected {
         "is protected, and "
     } else {
         ""

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use data_encoding::BASE64;
 use hivemind_api::model::{
-    ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Located, Member,
-    Permitted, Status, StepBody, TransactionBody, VotingStatus,
+    ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Member, Status, StepBody,
+    TransactionBody, VotingStatus,
 };
 use hivemind_client::later::PROTECTED;
 use hivemind_client::routes;
@@ -20,7 +20,7 @@ use hivemind_sections::catalog::names;
 
 use super::consul::site::Site;
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_members, fetch_services_with_down};
+use crate::connection::pagination::{fetch_all, fetch_members, fetch_services};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -70,15 +70,15 @@ impl Cluster {
     ) -> Result<Self, CliError> {
         let new_client = || ApiClient::new(server, printer).map(ApiClient::with_exact_texts);
         let client = new_client()?;
-        let located: Located<Status> = client.get(&routes::status()).await?;
-        let status = located.item;
+        let status: Status = client.get(&routes::status()).await?;
+
         let settings = match server.settings() {
             Err(error) if !error.is_missing() && !server.is_remote() => return Err(error.into()),
             settings => settings
                 .ok()
                 .filter(|settings| settings.name.as_str() == status.name),
         };
-        let services = fetch_services_with_down(&client, None).await?;
+        let services = fetch_services(&client, None, true).await?;
         if !services.complete {
             return Err(CliError::NoAnswer(format!(
                 "{client} does not know all services yet; see `hivemind status`; nothing was changed"
@@ -89,7 +89,7 @@ impl Cluster {
             key_client: new_client()?,
             region: RegionName::GLOBAL.to_owned(),
             name: status.name,
-            site: located.site,
+            site: status.site,
             settings,
             hosts: BTreeMap::new(),
             instances: services.services,
@@ -195,16 +195,9 @@ impl Cluster {
     /// The instances here by the host and the id, or by their entry in the registry with an empty
     /// host.
     pub(super) fn instances_by_origin(&self) -> BTreeMap<(String, String), &ListedInstance> {
-        let origin = |listed: &ListedInstance| match (
-            &listed.detail.instance.registered,
-            &listed.detail.identity,
-        ) {
-            (Some(registration), _) => (String::new(), registration.entry.clone()),
-            (None, Some(identity)) => (listed.detail.instance.host.clone(), identity.id.clone()),
-            (None, None) => (
-                listed.detail.instance.host.clone(),
-                format!("{}:{}", listed.written_name(), listed.detail.instance.port),
-            ),
+        let origin = |listed: &ListedInstance| match &listed.registered {
+            Some(registration) => (String::new(), registration.entry.clone()),
+            None => (listed.host.clone(), listed.id.clone()),
         };
         self.instances
             .iter()
@@ -271,14 +264,14 @@ pub(super) async fn read_entries(
     let mut entries = Entries::default();
     let mut next = Some(first_page.clone());
     while let Some(path) = next {
-        let page: Permitted<KeyEntries> = client.get(&path).await?;
+        let page: KeyEntries = client.get(&path).await?;
         if page.left_out.is_some() {
             return Err(CliError::Refused(format!(
                 "some keys of the table {table} are protected; {CREDENTIAL_ADVICE}; nothing was changed"
             )));
         }
-        entries.revision = page.answer.revision;
-        for entry in page.answer.records {
+        entries.revision = page.revision;
+        for entry in page.records {
             if let Some(path) = marked_path(&entry.record.subject) {
                 entries.protected.insert(path.to_owned());
             } else {
@@ -286,7 +279,6 @@ pub(super) async fn read_entries(
             }
         }
         next = page
-            .answer
             .next
             .map(|after| first_page.clone().with("after", after));
     }

@@ -15,7 +15,7 @@ use super::consul::site::Site;
 use super::ledger::{self, Ledger, TABLE};
 use super::plan::{Kind, Plan, Verdict, assignment};
 use crate::connection::client::ApiClient;
-use crate::connection::features::require_feature;
+
 use crate::error::CliError;
 
 const FOLDER: &str = "datacenters/";
@@ -202,29 +202,13 @@ impl Datacenters {
     }
 }
 
-/// Gives the nodes their datacenter, if Consul has several and the cluster can keep them apart.
-pub(super) async fn assign_nodes(
-    site: &mut Site,
-    cluster: &Cluster,
-    plan: &mut Plan,
-) -> Result<(), CliError> {
-    if !site.is_federated() {
-        return Ok(());
+/// Gives the nodes their datacenter, if Consul has several.
+pub(super) fn assign_nodes(site: &mut Site) {
+    if site.is_federated() {
+        for node in &mut site.nodes {
+            node.datacenter.clone_from(&site.agent.datacenter);
+        }
     }
-    match require_feature(&cluster.client, "keeping datacenters apart").await {
-        Ok(()) => site
-            .nodes
-            .iter_mut()
-            .for_each(|node| node.datacenter.clone_from(&site.agent.datacenter)),
-        Err(CliError::Refused(reason)) => plan.add(
-            Kind::Setting,
-            "several datacenters",
-            Verdict::Differs,
-            reason,
-        ),
-        Err(error) => return Err(error),
-    }
-    Ok(())
 }
 
 fn own_region(site: &Site) -> String {

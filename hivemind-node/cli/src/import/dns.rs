@@ -285,22 +285,21 @@ fn full_names(name: &str) -> impl Iterator<Item = String> {
 }
 
 fn is_served(listed: &ListedInstance) -> bool {
-    listed.detail.instance.served || listed.only_in_dns
+    listed.served || listed.only_in_dns
 }
 
 fn as_it_is(listed: &ListedInstance) -> Served {
-    let instance = &listed.detail.instance;
-    let targets = instance
+    let targets = listed
         .addresses
         .iter()
         .map(ToString::to_string)
         .chain(listed.host_name.clone())
         .collect();
     Served {
-        names: ServiceNames::new(listed.written_name(), listed.all_tags()),
+        names: ServiceNames::new(listed.written_name(), &listed.all_tags),
         targets,
-        port: instance.port,
-        weight: instance.weight,
+        port: listed.port,
+        weight: listed.weight,
     }
 }
 

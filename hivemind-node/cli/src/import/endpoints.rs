@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hivemind_api::Anonymous;
 use hivemind_base::net::{accepts_remote_clients, has_ipv6};
-use hivemind_daemon::internal::lasting_addresses;
+use hivemind_daemon::lasting_addresses;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::HttpTable;
 

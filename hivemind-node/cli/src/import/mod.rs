@@ -155,7 +155,7 @@ pub(crate) async fn run(
     } else {
         Datacenters::read(&cluster.client).await?
     };
-    datacenter::assign_nodes(&mut site, &cluster, &mut plan).await?;
+    datacenter::assign_nodes(&mut site);
     datacenters.plan(&site, &cluster, &mut plan);
     let mut import = Import::new(&site, &cluster)?;
     if !args.host_only {

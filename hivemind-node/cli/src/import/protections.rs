@@ -13,7 +13,7 @@ use super::consul::site::Site;
 use super::key_paths::{exceptions, guard, paths_to_protect};
 use super::ledger::{Decision, Ledger, Step, Version, short_hash};
 use super::plan::{Kind, Plan, Verdict};
-use crate::connection::features::require_feature;
+
 use crate::data::kv::is_in_path;
 use crate::error::CliError;
 
@@ -120,7 +120,7 @@ impl Protections {
             plan.add(Kind::Protection, subject, Verdict::Differs, detail);
         }
         if !wanted.is_empty() {
-            protections.obstacle = obstacle(cluster, &wanted).await?;
+            protections.obstacle = obstacle(cluster).await?;
         }
         if let Some(obstacle) = &protections.obstacle {
             plan.add(Kind::Protection, "all paths", Verdict::CannotMove, obstacle);
@@ -240,13 +240,7 @@ fn own_keys_in(path: &str, site: &Site, here: &Entries) -> Option<String> {
     ))
 }
 
-async fn obstacle(cluster: &Cluster, paths: &BTreeSet<String>) -> Result<Option<String>, CliError> {
-    if paths.contains(ALL_KEYS) {
-        match require_feature(&cluster.client, "closing all keys").await {
-            Err(CliError::Refused(reason)) => return Ok(Some(reason)),
-            checked => checked?,
-        }
-    }
+async fn obstacle(cluster: &Cluster) -> Result<Option<String>, CliError> {
     let grants: GrantsSetting = cluster.client.get("/api/v1/grants").await?;
     if !grants.enabled {
         return Ok(Some(

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_api::model::{
-    AdoptedSecret, Credential, CredentialDetails, CredentialOptions, Event, EventPage, Right,
-    RightsChange,
+    AdoptedSecret, Credential, CredentialBody, CredentialRights, Credentials, Event, EventPage,
+    Right,
 };
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT, ANONYMOUS_TOKEN_LABEL};
 use hivemind_core::time::Timestamp;
@@ -330,8 +330,8 @@ fn parts(right: Option<Right>, grants: &[String]) -> BTreeSet<String> {
 }
 
 /// The change that gives a credential exactly these [`parts`].
-fn change_to(mut parts: BTreeSet<String>) -> RightsChange {
-    let mut change = RightsChange::default();
+fn change_to(mut parts: BTreeSet<String>) -> CredentialRights {
+    let mut change = CredentialRights::default();
     for (name, right) in RIGHTS {
         if parts.remove(name) {
             change.right.get_or_insert(right);
@@ -444,9 +444,9 @@ fn accessor_in(label: &str) -> &str {
 
 enum Write {
     /// With the time at which it expires.
-    Create(CredentialOptions, Option<Timestamp>),
+    Create(CredentialBody, Option<Timestamp>),
     /// With the id of the credential.
-    Change(String, RightsChange),
+    Change(String, CredentialRights),
     Revoke(String),
 }
 
@@ -467,7 +467,7 @@ impl Tokens {
         if !site.acl.is_enabled {
             return Ok(tokens);
         }
-        let listed: CredentialDetails = client
+        let listed: Credentials = client
             .get(&format!("{PATH}?consistency=linearizable"))
             .await?;
         let mut free_slots = MAX_CREDENTIALS.saturating_sub(
@@ -565,9 +565,11 @@ impl Tokens {
                     Verdict::Same,
                     "to open to requests without a token",
                 );
-                let mut options = CredentialOptions::default();
-                ANONYMOUS_TOKEN_LABEL.clone_into(&mut options.label);
-                options.grants = Some(Vec::new());
+                let options = CredentialBody {
+                    label: ANONYMOUS_TOKEN_LABEL.to_owned(),
+                    grants: Some(Vec::new()),
+                    ..CredentialBody::default()
+                };
                 self.writes
                     .push((Write::Create(options, None), vec![decision]));
                 return true;
@@ -708,11 +710,13 @@ impl Tokens {
                 )
             }
             (Step::Create, _) => {
-                let mut options = CredentialOptions::default();
-                options.label = label(token);
-                options.right = rights.right;
-                options.grants = Some(rights.grants.clone());
-                options.secret = Some(secret);
+                let options = CredentialBody {
+                    label: label(token),
+                    right: rights.right,
+                    grants: Some(rights.grants.clone()),
+                    secret: Some(secret),
+                    ..CredentialBody::default()
+                };
                 ("to adopt with", Some(Write::Create(options, token.expires)))
             }
             _ => ("adopted with", None),

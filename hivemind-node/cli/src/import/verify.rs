@@ -62,7 +62,7 @@ fn status_name(status: HealthStatus) -> &'static str {
 }
 
 fn status_of(listed: &ListedInstance) -> HealthStatus {
-    match listed.detail.instance.status {
+    match listed.status {
         ServiceStatus::Passing | ServiceStatus::Unchecked => HealthStatus::Passing,
         ServiceStatus::Warning => HealthStatus::Warning,
         ServiceStatus::Failing
@@ -76,18 +76,17 @@ fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>)
     let Some(listed) = listed else {
         return Some("only Consul has it".to_owned());
     };
-    let here = &listed.detail.instance;
     let status = node.status_of(instance);
     if status != status_of(listed) {
-        let output = if here.output.is_empty() {
+        let output = if listed.output.is_empty() {
             String::new()
         } else {
-            format!(": {}", here.output)
+            format!(": {}", listed.output)
         };
         return Some(format!(
             "it is {} in Consul, and {} here{output}",
             status_name(status),
-            here.status.name()
+            listed.status.name()
         ));
     }
     let tags = |tags: &[String]| {
@@ -97,7 +96,7 @@ fn difference(node: &Node, instance: &Instance, listed: Option<&ListedInstance>)
                 .map(|tag| tag.to_lowercase()),
         )
     };
-    (instance.port != here.port || tags(&instance.tags) != tags(listed.all_tags()))
+    (instance.port != listed.port || tags(&instance.tags) != tags(&listed.all_tags))
         .then(|| "its port or its tags differ".to_owned())
 }
 

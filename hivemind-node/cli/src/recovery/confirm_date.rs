@@ -1,7 +1,7 @@
 //! `hivemind region confirm-date`: lets a jump of the clock count for the age of records.
 
 use clap::Args;
-use hivemind_api::model::{ConfirmedDate, RegionReports};
+use hivemind_api::model::{ConfirmedDate, Regions};
 use hivemind_client::routes;
 use hivemind_core::wire::region::RegionName;
 use serde::Serialize;
@@ -36,11 +36,11 @@ pub(crate) async fn run(
     let names = match &args.name {
         Some(name) => vec![name.to_string()],
         None => client
-            .get::<RegionReports>(&routes::regions())
+            .get::<Regions>(&routes::regions())
             .await?
             .regions
             .into_iter()
-            .map(|report| report.region.name)
+            .map(|region| region.name)
             .collect(),
     };
     if !args.yes {

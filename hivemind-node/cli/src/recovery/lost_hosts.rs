@@ -66,7 +66,7 @@ async fn replace_at(node: &NodeHandle, printer: &Printer) -> Result<Vec<Rejoin>,
         view.member(view.node)
             .is_some_and(|own| own.key != host.key)
     });
-    hosts.sort_by(|one, other| one.info.name.cmp(&other.info.name));
+    hosts.sort_unstable_by(|one, other| one.info.name.cmp(&other.info.name));
     for some in hosts.chunks(AT_ONCE) {
         let evict = |host: &EnrolledKey| {
             let member = view.cluster_state.member_by_key(&host.key);

@@ -5,8 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    MemberRef, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryResult,
-    WholeRecoveryPlan,
+    MemberRef, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult,
 };
 use hivemind_core::regions::GLOBAL;
 use hivemind_runtime::{RecoveryKey, RecoveryStatement};
@@ -67,9 +66,10 @@ pub(crate) async fn recover(
     printer: &Printer,
 ) -> Result<(), CliError> {
     if let Some(statement) = &args.follow {
-        let mut options = RecoveryOptions::default();
-        options.statement = statement.to_string();
-        options.force = args.force;
+        let options = RecoveryBody {
+            statement: statement.to_string(),
+            force: args.force,
+        };
         let result: RecoveryResult = client.post(PATH, &options).await?;
         return printer.result(&result, |result| {
             format!(
@@ -95,9 +95,8 @@ async fn become_only_voter(
     args: &RecoverArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let plan: WholeRecoveryPlan = client.get(PATH).await?;
+    let plan: RecoveryPlan = client.get(PATH).await?;
     let statement: RecoveryStatement = plan
-        .cluster
         .statement
         .parse()
         .map_err(|error| CliError::Refused(format!("unexpected answer: {error}")))?;
@@ -118,9 +117,10 @@ async fn become_only_voter(
         Some(key) => key.sign(statement),
         None => statement,
     };
-    let mut options = RecoveryOptions::default();
-    options.statement = statement.to_string();
-    options.force = args.outvoted_copy;
+    let options = RecoveryBody {
+        statement: statement.to_string(),
+        force: args.outvoted_copy,
+    };
     let result: RecoveryResult = client.post(PATH, &options).await?;
     printer.result(&result, |result| {
         format!(
@@ -144,11 +144,7 @@ async fn become_only_voter(
     Ok(())
 }
 
-fn print_plan(plan: &WholeRecoveryPlan, statement: &RecoveryStatement, printer: &Printer) {
-    let WholeRecoveryPlan {
-        cluster: plan,
-        regions,
-    } = plan;
+fn print_plan(plan: &RecoveryPlan, statement: &RecoveryStatement, printer: &Printer) {
     let names = |voters: &[MemberRef]| {
         voters
             .iter()
@@ -172,7 +168,7 @@ fn print_plan(plan: &WholeRecoveryPlan, statement: &RecoveryStatement, printer: 
     printer.note(&format!(
         "This host knows all changes up to event {}. Later ones are lost, even if the other voters return: these set their records aside.{}",
         plan.position,
-        describe_plans(regions, |_| {
+        describe_plans(&plan.regions, |_| {
             "it continues when a majority of its voters runs".to_owned()
         })
     ));

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use hivemind_api::model::{
-    Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionPlan, RegionRecoveryBody,
+    Region, RegionCopies, RegionCopy, RegionCopyReport, RegionPlan, RegionRecoveryBody,
 };
 use hivemind_api::text_table::table;
 use hivemind_client::ApiRequest;
@@ -29,7 +29,7 @@ pub(crate) async fn list(
     name: Option<&RegionName>,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut found: RegionCopyReports = client.get(PATH).await?;
+    let mut found: RegionCopies = client.get(PATH).await?;
     found.copies.retain(|report| {
         name.is_none_or(|name| report.copy.region.as_deref() == Some(name.as_str()))
     });

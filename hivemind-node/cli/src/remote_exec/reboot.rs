@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::model::{ServiceStatus, Status, VoterCopyState, VoterReport};
+use hivemind_api::model::{ServiceStatus, Status, VoterCopyState, Voters};
 use hivemind_core::ids::NodeName;
 
 use super::rollout::{Outage, RolloutArgs, last_instances, list};
 use super::run_state::name_list;
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::fetch_services_with_down;
+use crate::connection::pagination::fetch_services;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
@@ -23,19 +23,16 @@ pub(super) async fn check(
     let is_target = |host: &String| targets.binary_search(host).is_ok();
     let mut outages = Vec::new();
     let mut unchecked = None;
-    if let Some(page) = unless_denied(fetch_services_with_down(client, None).await)? {
+    if let Some(page) = unless_denied(fetch_services(client, None, true).await)? {
         outages = last_instances(
             &page.services,
             targets,
             ServiceStatus::Maintenance,
-            |listed| Outage::WithHost(&listed.detail.instance.host),
+            |listed| Outage::WithHost(&listed.host),
         );
         let with_status = |status| {
             list(page.services.iter().filter(|listed| {
-                let instance = &listed.detail.instance;
-                instance.status == status
-                    && is_target(&instance.host)
-                    && listed.down_since_ms.is_none()
+                listed.status == status && is_target(&listed.host) && listed.down_since_ms.is_none()
             }))
         };
         unchecked = with_status(ServiceStatus::Unchecked);
@@ -50,7 +47,7 @@ pub(super) async fn check(
             }
         }
     }
-    match unless_denied(client.get::<VoterReport>("/api/v1/voters").await)? {
+    match unless_denied(client.get::<Voters>("/api/v1/voters").await)? {
         Some(report) => outages.extend(needed_votes(&report, targets)),
         None => printer.note("this credential cannot list the voters, so each host checks for outages only in its turn"),
     }
@@ -76,7 +73,7 @@ pub(super) async fn check(
 }
 
 /// Describes the targets without which a Raft group has no quorum.
-fn needed_votes(report: &VoterReport, targets: &[String]) -> Option<String> {
+fn needed_votes(report: &Voters, targets: &[String]) -> Option<String> {
     let mut needed = BTreeSet::new();
     let mut unready = BTreeSet::new();
     let groups = report

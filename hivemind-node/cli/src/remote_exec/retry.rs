@@ -51,7 +51,7 @@ pub(crate) async fn retry(
 ) -> Result<(), CliError> {
     let key = signing_key::load(&args.key)?;
     let state = RunState::load(&client, &args.id).await?;
-    let id = &state.run().id;
+    let id = &state.run.id;
     let (signed, mut hosts) = verified(&client, &state).await?;
     let SignedRun {
         mut request,
@@ -176,7 +176,7 @@ async fn verified(
     state: &RunState,
 ) -> Result<(SignedRun, Vec<NodeName>), CliError> {
     let answer: SignedRequest = client
-        .get(&format!("/api/v1/runs/{}/request", state.run().id))
+        .get(&format!("/api/v1/runs/{}/request", state.run.id))
         .await?;
     let run = STANDARD
         .decode(answer.signed)

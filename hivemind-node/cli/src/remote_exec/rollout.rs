@@ -12,7 +12,7 @@ use hivemind_sections::catalog::{ServiceKey, names};
 
 use super::run_state::name_list;
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::fetch_services_with_down;
+use crate::connection::pagination::fetch_services;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 use crate::time_options::milliseconds;
@@ -126,7 +126,7 @@ impl Instances {
         service: &str,
         printer: &Printer,
     ) -> Result<Self, CliError> {
-        let mut instances = match fetch_services_with_down(client, Some(service)).await {
+        let mut instances = match fetch_services(client, Some(service), true).await {
             Ok(page) => page.services,
             // The grant for runs is enough for a rollout.
             Err(CliError::Denied(_)) => {
@@ -135,7 +135,7 @@ impl Instances {
             }
             Err(error) => return Err(error),
         };
-        instances.retain(|listed| listed.detail.instance.name == service);
+        instances.retain(|listed| listed.name == service);
         if let Some(skipped) = list(
             instances
                 .iter()
@@ -156,8 +156,7 @@ impl Instances {
         at_once: u32,
         args: &RolloutArgs,
     ) -> Result<(), CliError> {
-        let is_target =
-            |listed: &ListedInstance| targets.binary_search(&listed.detail.instance.host).is_ok();
+        let is_target = |listed: &ListedInstance| targets.binary_search(&listed.host).is_ok();
         if let Some(unchecked) = list(self.0.iter().filter(|listed| {
             is_target(listed) && !is_only_in_registry(listed) && !has_check(listed)
         })) {
@@ -195,13 +194,12 @@ impl Instances {
 
     fn check_tags(&self, targets: &[String], args: &RolloutArgs) -> Result<(), CliError> {
         let last = last_instances(&self.0, targets, ServiceStatus::Draining, |listed| {
-            let instance = &listed.detail.instance;
             if listed.worker || is_only_in_registry(listed) {
                 Outage::Never
             } else if args.per_instance {
-                Outage::WithInstance(&instance.host, instance.port)
+                Outage::WithInstance(&listed.host, listed.port)
             } else {
-                Outage::WithHost(&instance.host)
+                Outage::WithHost(&listed.host)
             }
         });
         if !last.is_empty() {
@@ -216,20 +214,20 @@ impl Instances {
 
 fn is_healthy(listed: &&ListedInstance) -> bool {
     matches!(
-        listed.detail.instance.status,
+        listed.status,
         ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
     ) && !listed.lost_listener
 }
 
 fn hosts_of<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> BTreeSet<&'a String> {
-    let hosts = instances.map(|listed| &listed.detail.instance.host);
+    let hosts = instances.map(|listed| &listed.host);
     hosts.collect()
 }
 
 /// Whether the turn of its host brings an instance back into rotation, if it succeeds. `own_drain` is
 /// the status that a failed turn of this kind leaves.
 fn is_repairable(listed: &ListedInstance, own_drain: ServiceStatus) -> bool {
-    let status = listed.detail.instance.status;
+    let status = listed.status;
     let is_left_drained = status == own_drain && listed.drained_by_run.is_some();
     let is_broken = status == ServiceStatus::Failing || listed.lost_listener;
     listed.down_since_ms.is_none() && (is_broken || is_left_drained)
@@ -256,15 +254,14 @@ pub(super) fn last_instances<'a>(
     let mut outages: BTreeMap<(&str, Option<String>), BTreeSet<Outage<'_>>> = BTreeMap::new();
     let mut served = BTreeSet::new();
     for listed in instances {
-        let instance = &listed.detail.instance;
         let serves = is_healthy(&listed) && listed.down_since_ms.is_none();
-        let will_serve = is_target(&instance.host) && is_repairable(listed, own_drain);
+        let will_serve = is_target(&listed.host) && is_repairable(listed, own_drain);
         if !serves && !will_serve {
             continue;
         }
-        let tags = instance.tags.iter().map(|tag| Some(tag.to_lowercase()));
+        let tags = listed.tags.iter().map(|tag| Some(tag.to_lowercase()));
         for tag in tags.chain([None]) {
-            let name = (instance.name.as_str(), tag);
+            let name = (listed.name.as_str(), tag);
             if serves {
                 served.insert(name.clone());
             }
@@ -294,30 +291,24 @@ pub(super) fn last_instances<'a>(
 }
 
 fn has_check(listed: &ListedInstance) -> bool {
-    listed
-        .detail
-        .identity
-        .as_ref()
-        .is_some_and(|identity| !identity.checks.is_empty())
+    !listed.checks.is_empty()
 }
 
 /// A host can publish an instance of the registry too. On a member, only that gives it a check.
 fn is_only_in_registry(listed: &ListedInstance) -> bool {
-    let instance = &listed.detail.instance;
-    instance.member_id.is_none() || (instance.registered.is_some() && !has_check(listed))
+    listed.member_id.is_none() || (listed.registered.is_some() && !has_check(listed))
 }
 
 /// `None` for an empty list.
 pub(super) fn list<'a>(instances: impl Iterator<Item = &'a ListedInstance>) -> Option<String> {
     let describe = |listed: &ListedInstance| {
-        let instance = &listed.detail.instance;
-        let entry = instance
+        let entry = listed
             .registered
             .as_ref()
             .map(|registration| format!(" (/{})", registration.entry))
             .unwrap_or_default();
-        let name = ServiceKey::Port(instance.name.clone(), instance.port);
-        format!("{name} on {}{entry}", instance.host)
+        let name = ServiceKey::Port(listed.name.clone(), listed.port);
+        format!("{name} on {}{entry}", listed.host)
     };
     let texts: Vec<String> = instances.map(describe).collect();
     if texts.is_empty() {

@@ -12,7 +12,6 @@ use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::size_text;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{V0_1_4, V0_1_5};
 use hivemind_core::wire::host_selector::{HostSelector, SITE_LABEL};
 use hivemind_core::wire::run::{
     DEFAULT_DOMAIN, MAX_TARGETS, MethodName, RunSpec, SHELL_COMMAND, SignedRun,
@@ -26,7 +25,6 @@ use super::run_state::{RunState, name_list};
 use super::signing_key::SigningKeyArgs;
 use super::{command_line, reboot, run_file, run_input, signing_key};
 use crate::connection::client::ApiClient;
-use crate::connection::features::{require_feature, require_named_feature};
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
@@ -229,14 +227,6 @@ pub(crate) async fn run(
         check(&spec)?;
     }
     let upload = run_file::open(args.file.as_deref()).await?;
-    if upload.is_some() || args.keep_output {
-        let option = if upload.is_some() {
-            "--file"
-        } else {
-            "--keep-output"
-        };
-        require_feature(&client, option).await?;
-    }
     let selected = select(&client, args, printer).await?;
     confirm_all_hosts(&selected, args, printer)?;
     let may_lose_input = may_lose_input(args);
@@ -436,7 +426,6 @@ async fn select(
     }
     let selection = client.query("/api/v1/targets/select", &body);
     if args.rollout.reboot {
-        require_named_feature(client, V0_1_4, "--reboot").await?;
         let selected: SelectedTargets = selection.await?;
         reboot::check(client, &selected.targets, &args.rollout, printer).await?;
         return Ok(selected);
@@ -444,16 +433,6 @@ async fn select(
     let Some(service) = &args.rollout.rollout else {
         return selection.await;
     };
-    require_feature(client, "a rollout").await?;
-    if args.rollout.replace {
-        require_named_feature(client, V0_1_4, "--replace").await?;
-    }
-    if args.rollout.per_instance {
-        require_named_feature(client, V0_1_5, "--per-instance").await?;
-    }
-    if args.rollout.watch_time.is_some() {
-        require_named_feature(client, V0_1_5, "--watch-time").await?;
-    }
     // The skipped instances come first, because they can be the reason why no host matches.
     let instances = Instances::fetch(client, service, printer).await?;
     let selected: SelectedTargets = selection.await?;

@@ -116,7 +116,7 @@ impl Follower<'_> {
     async fn follow(&mut self, waits_for_all: bool) -> Result<(), CliError> {
         note_order(&self.client, &self.state, self.printer).await;
         // A host that reboots is absent on purpose. The voters end its turn if it does not return.
-        let waits_for_all = waits_for_all || self.state.described.reboot;
+        let waits_for_all = waits_for_all || self.state.run.reboot;
         let mut last_activity = Instant::now();
         let mut last_update = Instant::now();
         let mut last_progress = Instant::now();
@@ -141,7 +141,7 @@ impl Follower<'_> {
             } else if !waits_for_all && last_activity.elapsed() >= ABSENCE_TIMEOUT {
                 return Ok(());
             }
-            if self.state.run().succeeded + self.state.run().failed == self.state.run().targets {
+            if self.state.run.succeeded + self.state.run.failed == self.state.run.targets {
                 sleep(if has_read {
                     Duration::ZERO
                 } else {
@@ -215,7 +215,7 @@ impl Follower<'_> {
         let mut reads = JoinSet::new();
         for (host, output) in wanted.into_iter().take(MAX_READS) {
             let client = Arc::clone(&self.client);
-            let id = self.state.run().id.clone();
+            let id = self.state.run.id.clone();
             let host = host.clone();
             let offset = output.position.offset;
             let is_kept = self.state.is_output_kept(&self.state.targets[&host]);
@@ -321,13 +321,13 @@ impl Follower<'_> {
             .filter(is_unfinished)
             .map(|target| target.host.as_str())
             .collect();
-        if self.state.described.reboot {
+        if self.state.run.reboot {
             for host in hosts {
                 self.printer.note(&format!(
                     "{host} may stay drained; if it works, run `hivemind resume {host}`"
                 ));
             }
-        } else if let Some(service) = &self.state.described.rollout
+        } else if let Some(service) = &self.state.run.rollout
             && !hosts.is_empty()
         {
             let hosts = name_list(hosts.into_iter());
@@ -344,7 +344,7 @@ impl Follower<'_> {
             succeeded,
             failed,
             ..
-        } = self.state.run();
+        } = &self.state.run;
         let mut groups: BTreeMap<String, Vec<&str>> = BTreeMap::new();
         for target in self
             .state
@@ -380,7 +380,7 @@ impl Follower<'_> {
             let mut line = format!("run {id}: {succeeded} of {targets} {hosts} succeeded");
             if *failed > 0 {
                 line += ", ";
-                line += &count_list(unsuccessful_counts(&self.state.described));
+                line += &count_list(unsuccessful_counts(&self.state.run));
             }
             self.printer.note(&line);
         }
@@ -388,16 +388,16 @@ impl Follower<'_> {
             (0, 0) => Ok(()),
             (0, _) => Err(CliError::AlreadyReported),
             (open, _) => {
-                let cancel = if self.state.run().active > 0 {
+                let cancel = if self.state.run.active > 0 {
                     "cancel --force"
                 } else {
                     "cancel"
                 };
-                let is_waiting = self.state.run().active < open;
+                let is_waiting = self.state.run.active < open;
                 let until = if is_waiting {
                     format!(
                         ", which can start it until {}",
-                        format_time(Some(self.state.run().expires_ms))
+                        format_time(Some(self.state.run.expires_ms))
                     )
                 } else {
                     String::new()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_api::model::DescribedRun;
+use hivemind_api::model::Run;
 
 use super::run_state::{RunState, name_list};
 use crate::connection::client::ApiClient;
@@ -34,7 +34,7 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
         .filter(|target| !state.is_unreachable(&target.host))
         .filter_map(|target| target.waits_for.as_deref())
         .collect();
-    if state.described.rollout.is_none() && !state.described.reboot {
+    if state.run.rollout.is_none() && !state.run.reboot {
         if !blockers.is_empty() {
             let runs = name_list(blockers.into_iter());
             printer.note(&format!(
@@ -45,17 +45,15 @@ pub(super) async fn note_order(client: &ApiClient, state: &RunState, printer: &P
     }
     for id in blockers.into_iter().take(MAX_BLOCKERS) {
         let reason = match RunState::load(client, id).await {
-            Ok(blocker) if blocker.is_stalled() => {
-                stalled_reason(&state.described, &blocker.described)
-            }
-            Ok(blocker) => reason(&state.described, &blocker.described),
+            Ok(blocker) if blocker.is_stalled() => stalled_reason(&state.run, &blocker.run),
+            Ok(blocker) => reason(&state.run, &blocker.run),
             Err(_) => format!("which `hivemind runs show {id}` describes"),
         };
         printer.note(&format!("waiting for run {id}, {reason}"));
     }
 }
 
-fn stalled_reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
+fn stalled_reason(own: &Run, blocker: &Run) -> String {
     // Each good reboot has a host that does not respond for a while.
     let condition = if blocker.reboot {
         "unless it is just booting, "
@@ -65,11 +63,11 @@ fn stalled_reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
     format!(
         "{}. Its host does not respond; {condition}`hivemind runs cancel --force {}` ends that turn",
         reason(own, blocker),
-        blocker.run.id
+        blocker.id
     )
 }
 
-fn reason(own: &DescribedRun, blocker: &DescribedRun) -> String {
+fn reason(own: &Run, blocker: &Run) -> String {
     let is_same_service = blocker.rollout.is_some() && blocker.rollout == own.rollout;
     match &blocker.rollout {
         _ if own.replace && (is_same_service || blocker.reboot) => {
@@ -93,12 +91,15 @@ mod tests {
 
     #[test]
     fn a_reboot_whose_host_does_not_respond_can_be_cancelled_by_force() {
-        let reboot: DescribedRun = serde_json::from_value(json!({
+        let reboot: Run = serde_json::from_value(json!({
             "id": "1.7", "author": "ops", "key": "", "time_ms": 0, "expires_ms": 0, "method": "shellcommand", "domain": "os",
             "arguments": [], "variables": [], "targets": 2, "at_once": 1, "active": 1, "succeeded": 0, "failed": 0, "reboot": true,
         }))
         .unwrap();
-        let own = DescribedRun::from(reboot.run.clone());
+        let own = Run {
+            reboot: false,
+            ..reboot.clone()
+        };
         assert!(stalled_reason(&own, &reboot).contains("`hivemind runs cancel --force 1.7`"));
     }
 }

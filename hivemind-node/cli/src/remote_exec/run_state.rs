@@ -3,9 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_api::model::{
-    DescribedRun, DescribedRunDetail, ReplacedTurn, Run, RunTarget, RunTargetState,
-};
+use hivemind_api::model::{ReplacedTurn, Run, RunDetail, RunTarget, RunTargetState};
 use hivemind_client::internal::RetryPolicy;
 use hivemind_client::percent_encoded;
 use serde::Serialize;
@@ -25,8 +23,7 @@ const MAX_NAMES: usize = 10;
 /// What is known about a run. With `--json`, this is printed.
 #[derive(Serialize)]
 pub(crate) struct RunState {
-    #[serde(rename = "run")]
-    pub(crate) described: DescribedRun,
+    pub(crate) run: Run,
     #[serde(serialize_with = "values")]
     pub(crate) targets: BTreeMap<String, RunTarget>,
     /// `None` if no voter could tell.
@@ -50,11 +47,11 @@ fn values<S: serde::Serializer>(
 
 impl RunState {
     pub(crate) async fn load(client: &ApiClient, id: &str) -> Result<Self, CliError> {
-        let first: DescribedRunDetail = client
+        let first: RunDetail = client
             .get(&format!("/api/v1/runs/{}", percent_encoded(id)))
             .await?;
         let mut state = RunState {
-            described: first.run.clone(),
+            run: first.run.clone(),
             targets: BTreeMap::new(),
             unreachable: None,
             received: BTreeMap::new(),
@@ -67,13 +64,9 @@ impl RunState {
         Ok(state)
     }
 
-    pub(crate) fn run(&self) -> &Run {
-        &self.described.run
-    }
-
     /// Returns whether there are further changes.
-    fn add(&mut self, detail: DescribedRunDetail) -> bool {
-        self.described = detail.run;
+    fn add(&mut self, detail: RunDetail) -> bool {
+        self.run = detail.run;
         self.version = detail.next;
         self.received = detail.received;
         self.unreachable = detail
@@ -89,7 +82,7 @@ impl RunState {
         // A response has only the changed targets, so it cannot have this count.
         if !detail.more {
             let untouched = self.targets.values().filter(|one| one.is_untouched());
-            self.described.untouched = Some(untouched.count() as u32);
+            self.run.untouched = Some(untouched.count() as u32);
         }
         detail.more
     }
@@ -101,13 +94,13 @@ impl RunState {
         wait: Duration,
     ) -> Result<(), CliError> {
         loop {
-            let id = &self.run().id;
+            let id = &self.run.id;
             let path = format!(
                 "/api/v1/runs/{id}?after={}&wait={}ms",
                 self.version,
                 wait.as_millis()
             );
-            let retries = if self.described.reboot {
+            let retries = if self.run.reboot {
                 REBOOT_RETRIES
             } else {
                 NODE_RETRIES
@@ -136,7 +129,7 @@ impl RunState {
 
     /// How much of the file a waiting target has.
     pub(crate) fn file_progress(&self, target: &RunTarget) -> Option<String> {
-        let size = self.described.file.as_ref()?.bytes;
+        let size = self.run.file.as_ref()?.bytes;
         let received = self.received.get(&target.host).copied().unwrap_or(0);
         (target.state == RunTargetState::Waiting)
             .then(|| format!("has {}", progress_text(received, size)))
@@ -144,7 +137,7 @@ impl RunState {
 
     /// Whether the voters should have the end of a target's output.
     pub(crate) fn is_output_kept(&self, target: &RunTarget) -> bool {
-        self.described.keeps_output && has_ended(target)
+        self.run.keeps_output && has_ended(target)
     }
 
     /// Whether hosts that are not reachable have all slots of `--at-once`.
@@ -158,7 +151,7 @@ impl RunState {
             })
         };
         let absent = self.unreachable.iter().flatten().filter(is_active).count();
-        self.run().at_once > 0 && absent >= self.run().at_once as usize
+        self.run.at_once > 0 && absent >= self.run.at_once as usize
     }
 }
 
@@ -179,8 +172,8 @@ pub(crate) fn state_text(target: &RunTarget) -> String {
 }
 
 /// The numbers of the targets that have ended without success, with their names for people.
-pub(super) fn unsuccessful_counts(described: &DescribedRun) -> Vec<(u32, &'static str)> {
-    let all = described.run.failed;
+pub(super) fn unsuccessful_counts(run: &Run) -> Vec<(u32, &'static str)> {
+    let all = run.failed;
     match described.untouched {
         Some(untouched) => vec![
             (all.saturating_sub(untouched), "failed"),

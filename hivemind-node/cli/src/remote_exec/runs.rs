@@ -4,8 +4,7 @@ use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    CancelBody, DescribedRun, DescribedRuns, HostMethod, PossibleTarget, RunRef, RunTarget,
-    RunTargetState,
+    CancelBody, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState, Runs,
 };
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
@@ -114,23 +113,24 @@ pub(crate) async fn runs(
     }
 }
 
-fn counts(described: &DescribedRun) -> String {
-    let run = &described.run;
+fn counts(run: &Run) -> String {
     let waiting = run.targets - run.succeeded - run.failed - run.active;
     let mut counts = vec![(run.succeeded, "succeeded")];
-    counts.extend(unsuccessful_counts(described));
+    counts.extend(unsuccessful_counts(run));
     counts.extend([(run.active, "running"), (waiting, "waiting")]);
     count_list(counts)
 }
 
 async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut all = DescribedRuns::default();
-    all.next = Some(0);
+    let mut all = Runs {
+        runs: Vec::new(),
+        next: Some(0),
+    };
     while let Some(after) = all.next
         && all.runs.len() < args.last
     {
         let limit = (args.last - all.runs.len()).min(1000);
-        let page: DescribedRuns = client
+        let page: Runs = client
             .get(&format!(
                 "/api/v1/runs?filter={}&after={after}&limit={limit}",
                 percent_encoded(&args.filter)
@@ -139,23 +139,17 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
         all.runs.extend(page.runs);
         all.next = page.next;
     }
-    let row = |described: &DescribedRun| {
-        let DescribedRun {
-            run,
-            rollout,
-            reboot,
-            ..
-        } = described;
-        let rollout = match rollout {
+    let row = |run: &Run| {
+        let rollout = match &run.rollout {
             Some(service) => format!("[rollout of {service}] "),
-            None if *reboot => "[reboot] ".to_owned(),
+            None if run.reboot => "[reboot] ".to_owned(),
             None => String::new(),
         };
         vec![
             run.id.clone(),
             rfc3339(Timestamp(run.time_ms)),
             run.author.clone(),
-            counts(described),
+            counts(run),
             shortened(&(rollout + &command_text(&run.method, &run.arguments))),
         ]
     };
@@ -168,17 +162,17 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
 }
 
 fn describe(state: &RunState) -> String {
-    let run = state.run();
+    let run = &state.run;
     let is_waiting = run.succeeded + run.failed + run.active < run.targets;
     let facts = [
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
-        ("rollout", state.described.rollout.clone()),
-        ("replace", state.described.replace.then(|| "yes".to_owned())),
-        ("reboot", state.described.reboot.then(|| "yes".to_owned())),
+        ("rollout", state.run.rollout.clone()),
+        ("replace", state.run.replace.then(|| "yes".to_owned())),
+        ("reboot", state.run.reboot.then(|| "yes".to_owned())),
         (
             "file",
-            state.described.file.as_ref().map(|file| {
+            state.run.file.as_ref().map(|file| {
                 format!(
                     "{}, {}, SHA-256 {}",
                     file.name,
@@ -211,7 +205,7 @@ fn describe(state: &RunState) -> String {
             is_waiting.then(|| rfc3339(Timestamp(run.expires_ms))),
         ),
         ("stopped", run.cancelled.clone()),
-        ("hosts", Some(counts(&state.described))),
+        ("hosts", Some(counts(&state.run))),
     ];
     let facts: String = facts
         .into_iter()
@@ -295,7 +289,7 @@ async fn logs(client: &ApiClient, id: &str, host: &str, printer: &Printer) -> Re
         while has_more {
             let part = read_output(
                 client,
-                &state.run().id,
+                &state.run.id,
                 host,
                 position.offset,
                 state.is_output_kept(target),
@@ -343,7 +337,7 @@ async fn cancel(
     printer.result(&run, |RunRef { id }| {
         match state
             .as_ref()
-            .map(|state| (&state.run().cancelled, state.run().active))
+            .map(|state| (&state.run.cancelled, state.run.active))
         {
             Some((None, _)) => format!("run {id} had ended already\n"),
             Some((Some(_), 1..)) => {
@@ -384,10 +378,7 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
             "METHODS",
         ];
         return printer.data(&all, |all| {
-            table_with_regions(
-                &headers,
-                all.hosts.iter().map(|host| row(&host.target)).collect(),
-            )
+            table_with_regions(&headers, all.hosts.iter().map(row).collect())
         });
     };
     let unknown = || {
@@ -405,12 +396,9 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
     let host = all
         .hosts
         .iter()
-        .find(|host| host.target.name == name)
+        .find(|host| host.name == name)
         .ok_or_else(unknown)?;
     printer.data(host, |host| {
-        table(
-            &["METHOD", "SUMMARY", "KEYS"],
-            host.target.methods.iter().map(row),
-        )
+        table(&["METHOD", "SUMMARY", "KEYS"], host.methods.iter().map(row))
     })
 }

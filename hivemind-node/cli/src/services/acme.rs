@@ -9,12 +9,10 @@ use hivemind_api::model::{
     AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus,
 };
 use hivemind_api::text_table::table;
-use hivemind_core::wire::feature::{V0_1_5, V0_2_0};
-use hivemind_sections::Url;
-use hivemind_sections::internal::is_known_staging_ca;
+use hivemind_sections::{Url, is_known_staging_ca};
 
 use crate::connection::client::ApiClient;
-use crate::connection::features::require_named_feature;
+use crate::connection::features::require_newest_feature;
 use crate::error::CliError;
 use crate::system_clock::{format_time, wall_time};
 use crate::terminal::input::confirm_effect;
@@ -83,8 +81,6 @@ pub(crate) async fn run(
     subcommand: Option<&AcmeSubcommand>,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    // A voter with an older version would only say that it lacks the route.
-    require_named_feature(client, V0_1_5, "`hivemind acme`").await?;
     match subcommand {
         None => show(client, printer).await,
         Some(AcmeSubcommand::Enable(args)) => enable(client, args, printer).await,
@@ -120,7 +116,7 @@ async fn enable(client: &ApiClient, args: &EnableArgs, printer: &Printer) -> Res
     // A voter of version 0.1.5 would give the CA to all domains, and replace their certificates.
     if is_unsafe_for_older_voters(client, args).await? {
         let what = "a staging CA, or a CA for only some domains,";
-        require_named_feature(client, V0_2_0, what).await?;
+        require_newest_feature(client, what).await?;
     }
     let change: AcmeChange = client.post(&format!("{PATH}/enable"), &body).await?;
     printer.result(&change, |change| describe_settings(&change.status))?;

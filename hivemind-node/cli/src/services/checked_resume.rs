@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use hivemind_api::model::{ReportBody, ReportedStatus, ServiceChangeResult};
+use hivemind_api::model::{HostServicesResult, ReportBody, ReportedStatus};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -19,15 +19,15 @@ pub(super) async fn wait_until_healthy(
     seconds: u32,
 ) -> Result<(), CliError> {
     let start = Instant::now();
-    let _: ServiceChangeResult = client.post(path, &json!({})).await?;
+    let _: HostServicesResult = client.post(path, &json!({})).await?;
     loop {
-        let found: ServiceChangeResult = client
+        let found: HostServicesResult = client
             .query(&format!("{path}?dry_run=true"), &json!({}))
             .await?;
         if found.health.is_empty() {
             return Err(CliError::Refused(format!(
                 "{} was not resumed, because it has no health check to wait for; add one, or leave out --wait",
-                found.result.services.join(", ")
+                found.services.join(", ")
             )));
         }
         let failures: Vec<String> = found

@@ -2,8 +2,8 @@
 
 use clap::Args;
 use hivemind_api::model::{
-    Config, ConfigDetail, Configs, DownHost, ListedInstance, Registration, SectionContent,
-    ServiceStatus,
+    Config, ConfigDetail, Configs, FailedHost, ListedInstance, Registration, SectionContent,
+    ServiceStatus, Services,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
@@ -11,10 +11,7 @@ use hivemind_sections::catalog::{ServiceKey, names};
 use serde::Serialize;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{
-    ServiceDetails, fetch_all, fetch_failed, fetch_services, fetch_services_with_down,
-    service_parameter,
-};
+use crate::connection::pagination::{fetch_all, fetch_failed, fetch_services};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
@@ -54,7 +51,7 @@ pub(crate) async fn show_config(
     let config: ConfigDetail = match client.get(&path).await {
         Err(error @ CliError::Refused(_)) if !printer.json => {
             let last = match client.get(&format!("{path}?down=true")).await {
-                // Older nodes refuse the parameter.
+                // The host is not down either.
                 Err(CliError::Refused(_)) => return Err(error),
                 last => last?,
             };
@@ -92,10 +89,10 @@ pub struct ServicesArgs {
 #[derive(Serialize)]
 struct ServiceList {
     #[serde(flatten)]
-    services: ServiceDetails,
+    services: Services,
     /// With `--failed`, and for the table.
     #[serde(skip_serializing_if = "Option::is_none")]
-    failed: Option<Vec<DownHost>>,
+    failed: Option<Vec<FailedHost>>,
     /// The last instances of the hosts that are down.
     #[serde(skip_serializing_if = "Option::is_none")]
     down: Option<Vec<ListedInstance>>,
@@ -108,13 +105,8 @@ pub(crate) async fn list_services(
 ) -> Result<(), CliError> {
     let shows_failures = args.failed || !printer.json;
     let name = args.name.as_deref();
-    let mut services = if shows_failures {
-        fetch_services_with_down(client, name).await?
-    } else {
-        fetch_services(client, Vec::from_iter(name.map(service_parameter))).await?
-    };
-    let is_lost =
-        |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.detail.instance.served;
+    let mut services = fetch_services(client, name, shows_failures).await?;
+    let is_lost = |listed: &ListedInstance| listed.down_since_ms.is_some() && !listed.served;
     services.total -= services.total.min(
         services
             .services
@@ -126,7 +118,7 @@ pub(crate) async fn list_services(
         if printer.json {
             // This field counts the instances of all services.
             services.total = client
-                .get::<ServiceDetails>("/api/v1/services?limit=1")
+                .get::<Services>("/api/v1/services?limit=1")
                 .await?
                 .total;
         }
@@ -165,11 +157,7 @@ pub(crate) async fn list_services(
 }
 
 fn services_table(list: &ServiceList, printer: &Printer) -> String {
-    let ServiceList {
-        services,
-        failed,
-        down,
-    } = list;
+    let ServiceList { services, down, .. } = list;
     let instances = || services.services.iter().chain(down.iter().flatten());
     let has_registered = instances().any(|listed| origin(listed).is_some());
     let has_sites = instances().any(|listed| listed.site.is_some());
@@ -186,25 +174,24 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
     headers.extend(has_sites.then_some("SITE"));
     headers.extend(has_registered.then_some("REGISTERED"));
     let row = |listed: &ListedInstance| {
-        let service = &listed.detail.instance;
         let port = if listed.worker {
             String::new()
         } else {
-            service.port.to_string()
+            listed.port.to_string()
         };
         let registered = has_registered.then(|| origin(listed).unwrap_or_default());
         let tags: Vec<String> = listed
-            .all_tags()
+            .all_tags
             .iter()
             .filter_map(|tag| names::dns_part(tag))
             .collect();
         let state = match listed.down_since_ms {
             Some(since) => printer.failed_state(&format_time(Some(since))),
-            None => printer.state(service.state),
+            None => printer.state(listed.state),
         };
         let columns = [
-            service.name.clone(),
-            service.host.clone(),
+            listed.name.clone(),
+            listed.host.clone(),
             state,
             listed.shown_addresses(),
             port,
@@ -216,27 +203,6 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
         columns.into_iter().chain(site).chain(registered).collect()
     };
     let mut rows: Vec<Vec<String>> = instances().map(row).collect();
-    // Without the feature `hosts-2`, only the names of the services are known.
-    for DownHost {
-        failure: failed, ..
-    } in failed.iter().flatten().filter(|host| host.member.is_none())
-    {
-        let Some(host) = services.former.iter().find(|host| host.host == failed.name) else {
-            continue;
-        };
-        let state = printer.failed_state(&format_time(Some(failed.failed_ms)));
-        let row = |service: &String| {
-            [
-                service, &host.host, &state, "", "", "", "unknown", "no", "", "",
-            ]
-            .map(str::to_owned)
-        };
-        rows.extend(
-            host.services
-                .iter()
-                .map(|service| row(service)[..headers.len()].to_vec()),
-        );
-    }
     rows.sort_by(|one, other| one[..2].cmp(&other[..2]));
     table(&headers, rows)
 }
@@ -247,8 +213,7 @@ fn status_cell(listed: &ListedInstance) -> String {
         let separator = if detail.is_empty() { "" } else { ": " };
         format!("{}{separator}{detail}", status.name())
     };
-    let service = &listed.detail.instance;
-    let mut cell = with_detail(service.status, &service.output);
+    let mut cell = with_detail(listed.status, &listed.output);
     if let Some(failure) = listed.failure_behind_drain() {
         cell += "; ";
         cell += &with_detail(ServiceStatus::Failing, &failure.output);
@@ -258,14 +223,11 @@ fn status_cell(listed: &ListedInstance) -> String {
 
 /// Whether clients get an instance, for the column `SERVED`.
 fn served_cell(listed: &ListedInstance) -> &'static str {
-    let service = &listed.detail.instance;
-    match service.served {
+    match listed.served {
         true => "yes",
         false if listed.worker => "no, worker",
         false if listed.only_in_dns => "in DNS",
-        false if service.addresses.is_empty() && !listed.withheld_addresses.is_empty() => {
-            "not here"
-        }
+        false if listed.addresses.is_empty() && !listed.withheld_addresses.is_empty() => "not here",
         false if listed.awaits_check => "no, awaits check",
         false if listed.flapping => "no, flaps",
         false if listed.lost_listener => "no, lost listener",
@@ -275,12 +237,11 @@ fn served_cell(listed: &ListedInstance) -> &'static str {
 
 /// The entry of an instance in the registry, or its id if that says more than its name and port.
 fn origin(listed: &ListedInstance) -> Option<String> {
-    let instance = &listed.detail.instance;
-    if let Some(Registration { entry, author }) = &instance.registered {
+    if let Some(Registration { entry, author }) = &listed.registered {
         return Some(format!("{entry} by {author}"));
     }
-    let id = &listed.detail.identity.as_ref()?.id;
-    let default_id = ServiceKey::Port(instance.name.clone(), instance.port);
+    let id = &listed.id;
+    let default_id = ServiceKey::Port(listed.name.clone(), listed.port);
     (*id != default_id.to_string()).then(|| format!("id {id}"))
 }
 

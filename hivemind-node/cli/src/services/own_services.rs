@@ -4,7 +4,7 @@ use std::fmt;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    DrainBody, ListedInstance, ReportBody, ReportedStatus, ServiceChangeResult,
+    DrainBody, HostServicesResult, ListedInstance, ReportBody, ReportedStatus,
 };
 use hivemind_client::percent_encoded;
 use hivemind_core::wire::access::Label;
@@ -124,10 +124,8 @@ pub struct ServiceChoice {
 impl ServiceChoice {
     fn selects(&self, listed: &ListedInstance) -> bool {
         match &self.service {
-            Some(service) => service.selects(listed.written_name(), listed.detail.instance.port),
-            None => {
-                listed.detail.identity.as_ref().map(|identity| &identity.id) == self.id.as_ref()
-            }
+            Some(service) => service.selects(listed.written_name(), listed.port),
+            None => self.id.as_ref() == Some(&listed.id),
         }
     }
 
@@ -279,7 +277,7 @@ async fn add(client: &ApiClient, args: &ServiceArgs, printer: &Printer) -> Resul
         .path("register"),
         None => PATH.to_owned(),
     };
-    let result: ServiceChangeResult = client.post(&path, &keys(args)).await?;
+    let result: HostServicesResult = client.post(&path, &keys(args)).await?;
     printer.result(&result, |result| {
         format!(
             "registered {}; it stays until `hivemind service delete`\n",
@@ -345,7 +343,7 @@ fn keys(args: &ServiceArgs) -> Value {
     if args.id.is_some() && args.port.is_none() {
         keys["worker"] = json!(true);
     }
-    // An older node refuses a key that it does not know, even without a value.
+    // The two routes have different keys, and refuse an unknown one even without a value.
     keys.as_object_mut()
         .expect("it is an object")
         .retain(|_, value| !value.is_null());
@@ -372,7 +370,7 @@ async fn drain(
     let body = DrainBody {
         reason: reason.map(ToString::to_string),
     };
-    let result: ServiceChangeResult = client.post(&service.path("drain"), &body).await?;
+    let result: HostServicesResult = client.post(&service.path("drain"), &body).await?;
     print_warning(&result, printer);
     // An id does not show its service.
     let label = service
@@ -428,11 +426,11 @@ async fn resume_when_healthy(
 
 /// Says what was resumed, with this `effect`, and what stays drained.
 fn print_resume(
-    result: &ServiceChangeResult,
+    result: &HostServicesResult,
     effect: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut resumed = result.result.services.clone();
+    let mut resumed = result.services.clone();
     resumed.retain(|name| !result.not_drained.contains(name));
     let resumed = resumed.join(", ");
     printer.result(result, |result| match &result.drained_host {
@@ -469,7 +467,7 @@ async fn report(
         status,
         output: output.to_owned(),
     };
-    let result: ServiceChangeResult = client.post(&service.path("report"), &body).await?;
+    let result: HostServicesResult = client.post(&service.path("report"), &body).await?;
     printer.result(&result, |result| format!("reported {}\n", names(result)))
 }
 
@@ -477,18 +475,18 @@ async fn change(
     client: &ApiClient,
     service: &ServiceChoice,
     action: &str,
-) -> Result<ServiceChangeResult, CliError> {
+) -> Result<HostServicesResult, CliError> {
     client.post(&service.path(action), &json!({})).await
 }
 
-fn print_warning(result: &ServiceChangeResult, printer: &Printer) {
+fn print_warning(result: &HostServicesResult, printer: &Printer) {
     if let Some(warning) = &result.warning {
         printer.note(&format!("warning: {warning}"));
     }
 }
 
-fn names(result: &ServiceChangeResult) -> String {
-    result.result.services.join(", ")
+fn names(result: &HostServicesResult) -> String {
+    result.services.join(", ")
 }
 
 fn parse_address(text: &str) -> Result<String, String> {

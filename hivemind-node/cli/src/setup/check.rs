@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use clap::Args;
 use hivemind_core::ids::NodeName;
 use hivemind_core::role::SettingValue;
-use hivemind_daemon::internal::mistaken_files;
+use hivemind_daemon::mistaken_files;
 use hivemind_daemon::roles::{
     HOST_ROLE, HostFileRules, PROXY_ROLE, REGISTERED_SERVICES_FILE, check as check_separate_hosts,
     check_includes, check_merged, file_rules, foreign_address, host_settings,

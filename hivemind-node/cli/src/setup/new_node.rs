@@ -14,11 +14,11 @@ use hivemind_api::model::{Phase, Status, VotingStatus};
 use hivemind_api::registry::hide_password;
 use hivemind_core::role::{CheckStatus, SettingValue};
 use hivemind_core::wire::site::SiteName;
-use hivemind_daemon::internal::unused_host_files;
 use hivemind_daemon::roles::{VOTER_ROLE, is_own_address};
 use hivemind_daemon::settings_file::{
     AddressChoice, Assignment, EffectiveSettings, NodeSettings, SettingsSources, settings_template,
 };
+use hivemind_daemon::unused_host_files;
 use rustix::fs::{Access, AtFlags, CWD, accessat};
 use rustix::io::Errno;
 use tokio::time::{sleep, timeout};

@@ -1,6 +1,6 @@
 //! Compares the site of this host with those of the others, for `join` and `doctor`.
 
-use hivemind_api::model::LocatedMembers;
+use hivemind_api::model::Members;
 use hivemind_core::role::{Check, CheckStatus};
 use hivemind_daemon::UnknownSite;
 use hivemind_daemon::settings_file::NodeSettings;
@@ -10,7 +10,7 @@ use crate::connection::pagination::fetch_all;
 
 /// `None` if the cluster has no sites, or the daemon does not respond.
 pub(super) async fn check_site(settings: &NodeSettings) -> Option<Check> {
-    let list: LocatedMembers = fetch_all(
+    let list: Members = fetch_all(
         &ApiClient::for_socket(&settings.http.socket),
         "/api/v1/members",
     )
@@ -19,7 +19,7 @@ pub(super) async fn check_site(settings: &NodeSettings) -> Option<Check> {
     let (own, others): (Vec<_>, Vec<_>) = list
         .members
         .iter()
-        .partition(|member| member.item.name == settings.name.as_str());
+        .partition(|member| member.name == settings.name.as_str());
     let mut others = others.iter().filter_map(|member| member.site.as_deref());
     let Some(site) = &own.first()?.site else {
         let message = format!(

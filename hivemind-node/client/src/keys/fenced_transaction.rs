@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hivemind_api::internal::LockName;
+use hivemind_api::LockName;
 use hivemind_records::internal::{Fence, Refusal, requests};
 
 use super::key_client::whole;

@@ -12,11 +12,9 @@ use crate::{ClientError, Consistency, NodeSide as _, RegionClient, Revision, Str
 use hivemind_records::internal::{Refusal, requests};
 use ring::rand::{SecureRandom as _, SystemRandom};
 
-use crate::retry::has_records_3;
 use crate::role_api::ApiNode;
 
-/// A client for what came with the feature `sessions`. Until the cluster has that, all calls fail
-/// with [`ClientError::Unsupported`].
+/// A client for sessions, transactions, and keys with their attributes.
 #[derive(Clone, Debug)]
 pub struct KeyClient<'a> {
     /// The node that sends the requests.
@@ -27,7 +25,7 @@ pub struct KeyClient<'a> {
 
 impl Requests for KeyClient<'_> {
     fn sender(&self) -> (&RegionClient, &dyn Link) {
-        (&self.region, self.node.region_link().unwrap_or(&self.node))
+        self.region.sender()
     }
 }
 
@@ -69,10 +67,6 @@ impl KeyClient<'_> {
 
     /// The credential that owns the sessions of this client.
     async fn owner(&self) -> Result<Option<CredentialTie>, ClientError> {
-        let has_owners = self.node.view().is_some_and(|view| has_records_3(&view));
-        if !has_owners {
-            return Ok(None);
-        }
         let Some(secret) = self.region.credential() else {
             return Ok(None);
         };

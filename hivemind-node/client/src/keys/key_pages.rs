@@ -108,7 +108,7 @@ impl KeyPages {
     }
 
     /// The query for the next page, with at most `limit` keys.
-    pub(crate) fn next_query(&self, limit: u32) -> Query {
+    pub fn next_query(&self, limit: u32) -> Query {
         let RecordSelection {
             stream,
             filter,

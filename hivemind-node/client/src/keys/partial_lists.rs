@@ -11,7 +11,6 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::TABLE as REGISTRY;
 use hivemind_records::access::{Access, AccessError, AccessRules};
 use hivemind_records::internal::{Query, Refusal, check_registry_key};
-use hivemind_types::wire::feature::SESSIONS;
 use hivemind_types::wire::grants::Right;
 use tokio::time::timeout;
 
@@ -83,8 +82,7 @@ fn partial_result(reason: AccessError) -> ClientError {
 }
 
 impl KeyClient<'_> {
-    /// What this client does not get in a list of the keys with a prefix. It also works without the
-    /// feature.
+    /// What this client does not get in a list of the keys with a prefix. 
     pub async fn left_out(
         &self,
         table: &StreamName,
@@ -166,9 +164,8 @@ impl KeyClient<'_> {
         table: &StreamName,
         consistency: Consistency,
     ) -> Result<(Vec<String>, Revision), ClientError> {
-        let view = self.node.view().ok_or(ClientError::Unavailable)?;
         let mut paths = Vec::new();
-        if !view.cluster_state.has_feature(SESSIONS) || table.as_str() == REGISTRY {
+        if  table.as_str() == REGISTRY {
             return Ok((paths, Revision(u64::MAX)));
         }
         let mut pages = KeyPages::new(

@@ -86,7 +86,7 @@ impl Transaction {
 
     /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this
     /// [token](crate::Lock::token). So a former holder cannot write, however long it was paused.
-    /// The cluster needs the feature `v0-1-3`.
+    
     pub fn check_lock(mut self, name: &str, token: u64) -> Self {
         match lock_name(name) {
             Ok(name) => self.steps.check_lock(name, Revision(token)),

@@ -66,7 +66,7 @@ impl RegionClient {
     fn own_name(&self) -> EntryName {
         let view = self.node().ok().and_then(|node| node.view());
         let of_node = view.and_then(|view| Some(view.member(view.node)?.name.to_string()));
-        let name = of_node.unwrap_or_else(hivemind_base::net::internal::host_name);
+        let name = of_node.unwrap_or_else(hivemind_base::net::host_name);
         EntryName::new(name.trim())
             .or_else(|_| EntryName::new("unnamed"))
             .expect("a valid name")

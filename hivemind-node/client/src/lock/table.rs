@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use hivemind_api::internal::LockName;
+use hivemind_api::LockName;
 use hivemind_api::model::{self, ApiErrorKind, LeaseBody};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, TABLE};
 use hivemind_records::internal::{Query, requests};

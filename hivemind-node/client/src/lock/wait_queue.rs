@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use hivemind_api::internal::LockTurn;
+use hivemind_api::LockTurn;
 use hivemind_records::internal::Wanted;
 use tokio::time::timeout;
 
@@ -18,7 +18,7 @@ pub(crate) enum QueueStatus {
     Ready,
     /// Another client has the lock, or has come earlier.
     Waiting,
-    /// It has no position, for example at an older node. It must try whenever the lock changes.
+    /// It has no position, for example on a ship whose region is ashore. It must try whenever the lock changes.
     NotQueued,
 }
 

@@ -4,11 +4,10 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_base::net::connector::{RequestBody, RequestSender, request_body, start_http};
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -21,8 +20,6 @@ pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
 const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
 /// [`Endpoint::send_patiently`] waits at most this much longer than its limits say.
 const MAX_EXTRA_TIME: Duration = Duration::from_mins(5);
-
-type Connection = SendRequest<Full<Bytes>>;
 
 /// The limits of one request.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +58,7 @@ pub enum ExchangeError {
 pub struct Endpoint {
     /// Where the node listens.
     pub address: ServerAddress,
-    idle: Mutex<Vec<Connection>>,
+    idle: Mutex<Vec<RequestSender>>,
 }
 
 impl Endpoint {
@@ -201,12 +198,12 @@ impl Endpoint {
         &self,
         request: &ApiRequest,
         authorization: Option<&HeaderValue>,
-    ) -> http::Result<Request<Full<Bytes>>> {
+    ) -> http::Result<Request<RequestBody>> {
         let head = Request::builder()
             .method(request.method.clone())
             .uri(&request.path)
             .header(header::HOST, self.address.host());
-        let mut message = head.body(Full::from(request.body.clone()))?;
+        let mut message = head.body(request_body(Full::from(request.body.clone())))?;
         message.headers_mut().extend(request.headers.clone());
         message
             .headers_mut()
@@ -218,16 +215,14 @@ impl Endpoint {
         &self,
         sends_credential: bool,
         limit: Duration,
-    ) -> Result<Connection, ExchangeError> {
+    ) -> Result<RequestSender, ExchangeError> {
         let connected = timeout(limit, self.address.connect(sends_credential)).await;
         let stream = connected
             .map_err(|_| ExchangeError::ConnectTimeout(limit))?
             .map_err(ExchangeError::Connect)?;
-        let (sender, connection) = http1::handshake(TokioIo::new(stream))
+        let (sender, _) = start_http(stream, None)
             .await
             .map_err(ExchangeError::Closed)?;
-        // Not supervised: it ends with the connection, and the request reports its error.
-        tokio::spawn(connection);
         Ok(sender)
     }
 }
@@ -239,7 +234,7 @@ pub struct Response<'a> {
     /// The HTTP headers.
     pub headers: HeaderMap,
     body: Incoming,
-    connection: Connection,
+    connection: RequestSender,
     endpoint: &'a Endpoint,
     limits: Limits,
 }

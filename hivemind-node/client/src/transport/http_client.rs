@@ -269,7 +269,7 @@ impl HttpClient {
 }
 
 fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
-    node_client::authorization(hivemind_types::text_file::trimmed(secret))
+    node_client::authorization(hivemind_base::text_file::trimmed(secret))
         .map_err(|_| HttpSettingsError::Credential)
 }
 

@@ -501,8 +501,8 @@ fn stale_since(response: &ApiResponse) -> Option<Timestamp> {
 }
 
 fn key_page(response: &ApiResponse, allows_partial: bool) -> Result<DatedReply, ClientError> {
-    let page: model::Permitted<model::KeyPage> = parse(response)?;
-    if let Some(left_out) = page.left_out
+    let page: model::KeyPage = parse(response)?;
+    if let Some(left_out) = &page.left_out
         && !allows_partial
     {
         return Err(ClientError::rejected(
@@ -514,7 +514,8 @@ fn key_page(response: &ApiResponse, allows_partial: bool) -> Result<DatedReply, 
         records,
         revision,
         next,
-    } = page.answer;
+        ..
+    } = page;
     let records = records.into_iter().map(record).collect::<Result<_, _>>()?;
     Ok(DatedReply {
         reply: Reply::Page(Page {

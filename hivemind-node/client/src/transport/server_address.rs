@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_base::net::connector::{ByteStream, start_tls};
 use hivemind_pki::{
     ExpectedNode, ExpectedNodeVerifier, TlsVerifier, is_ca_certificate, is_self_signed,
 };
@@ -15,9 +16,7 @@ use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
 use thiserror::Error;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpStream, UnixStream};
-use tokio_rustls::TlsConnector;
 
 use super::socket_owner::{daemon_user, users_of_server};
 
@@ -36,10 +35,6 @@ pub struct TlsTarget {
     config: Arc<ClientConfig>,
     server_name: ServerName<'static>,
 }
-
-/// A TCP, TLS or Unix connection.
-pub(crate) trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for S {}
 
 /// Why a URL is not a usable address.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -187,7 +182,7 @@ impl ServerAddress {
     pub(crate) async fn connect(
         &self,
         sends_credential: bool,
-    ) -> Result<Box<dyn Connection>, ConnectError> {
+    ) -> Result<Box<dyn ByteStream>, ConnectError> {
         Ok(match self {
             ServerAddress::Socket(path) => Box::new(
                 UnixStream::connect(path)
@@ -207,9 +202,8 @@ impl ServerAddress {
                 let stream = hivemind_base::net::connect_to(host_and_port)
                     .await
                     .map_err(ConnectError::Refused)?;
-                let connecting =
-                    TlsConnector::from(tls.config.clone()).connect(tls.server_name.clone(), stream);
-                Box::new(connecting.await.map_err(ConnectError::Tls)?)
+                let connecting = start_tls(stream, tls.config.clone(), tls.server_name.clone());
+                connecting.await.map_err(ConnectError::Tls)?
             }
         })
     }

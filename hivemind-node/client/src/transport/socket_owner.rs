@@ -4,21 +4,15 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::{fs, io};
 
-use hivemind_base::net::internal::open_tcp_tables;
-use hivemind_base::net::tcp_table::{TcpSocketEntry, canonical, parse_entry};
-
-/// Socket states in the kernel's tables.
-const ESTABLISHED: &str = "01";
-const LISTEN: &str = "0A";
+use hivemind_base::net::{TcpSocket, canonical, tcp_sockets};
 
 /// The user ids at the server's end of a loopback connection: of the listener, and of the accepted
 /// connection.
 ///
 /// # Errors
-/// The kernel's tables cannot be read, or have no listener.
+/// The sockets cannot be listed, or there is no listener.
 pub(crate) fn users_of_server(client: SocketAddr, server: SocketAddr) -> io::Result<BTreeSet<u32>> {
-    let tables = io::read_to_string(open_tcp_tables()?)?;
-    let sockets: Vec<TcpSocketEntry<'_>> = tables.lines().filter_map(parse_entry).collect();
+    let sockets = tcp_sockets(|socket| socket.local.port() == server.port())?;
     let users = find_users(&sockets, canonical(client), canonical(server));
     users.ok_or_else(|| io::Error::new(io::ErrorKind::NotFound, "the listener is gone"))
 }
@@ -47,16 +41,16 @@ fn find_user_and_group(passwd: &str) -> Option<(u32, u32)> {
     }
 }
 
-/// Returns both users, because a different process may listen now. In the tables, a connection
+/// Returns both users, because a different process may listen now. For the kernel, a connection
 /// belongs to root until it is accepted.
 fn find_users(
-    sockets: &[TcpSocketEntry<'_>],
+    sockets: &[TcpSocket],
     client: SocketAddr,
     server: SocketAddr,
 ) -> Option<BTreeSet<u32>> {
     let listener_at = |ip: IpAddr| {
         sockets.iter().find(move |socket| {
-            socket.state == LISTEN && socket.local == SocketAddr::new(ip, server.port())
+            socket.state == TcpSocket::LISTEN && socket.local == SocketAddr::new(ip, server.port())
         })
     };
     // The kernel prefers a listener on the exact address. A listener on [::] may accept IPv4 too.
@@ -69,7 +63,7 @@ fn find_users(
     let listener =
         listener_at(server.ip()).or_else(|| wildcards.iter().find_map(|ip| listener_at(*ip)))?;
     let accepted = sockets.iter().filter(|socket| {
-        socket.state == ESTABLISHED && socket.local == server && socket.remote == client
+        socket.state == TcpSocket::ESTABLISHED && socket.local == server && socket.remote == client
     });
     Some(
         accepted
@@ -83,20 +77,39 @@ fn find_users(
 mod tests {
     use std::net::{TcpListener, TcpStream};
 
-    use hivemind_base::net::internal::with_ipv4_fallback;
+    use hivemind_base::net::with_ipv4_fallback;
 
     use super::*;
 
     /// User 998 runs the node on 127.0.0.1:6553. User 65534 listens on [::1]:6553, and on port 80
     /// of all IPv6 addresses.
-    const TABLE: &str = "\
-  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
-   0: 0100007F:1999 00000000:0000 0A 00000000:00000000 00:00000000 00000000   998        0 1 1 0 100 0 0 10 0
-   1: 0100007F:1999 0100007F:C000 01 00000000:00000000 00:00000000 00000000     0        0 0 1 0 100 0 0 10 0
-   2: 0100007F:1999 0100007F:C001 01 00000000:00000000 00:00000000 00000000 65534        0 2 1 0 100 0 0 10 0
-   0: 00000000000000000000000001000000:1999 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000 65534 0 3 1
-   1: 00000000000000000000000000000000:0050 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000 65534 0 4 1
-";
+    fn sockets() -> [TcpSocket; 5] {
+        [
+            ("127.0.0.1:6553", "0.0.0.0:0", TcpSocket::LISTEN, 998),
+            (
+                "127.0.0.1:6553",
+                "127.0.0.1:49152",
+                TcpSocket::ESTABLISHED,
+                0,
+            ),
+            (
+                "127.0.0.1:6553",
+                "127.0.0.1:49153",
+                TcpSocket::ESTABLISHED,
+                65534,
+            ),
+            ("[::1]:6553", "[::]:0", TcpSocket::LISTEN, 65534),
+            ("[::]:80", "[::]:0", TcpSocket::LISTEN, 65534),
+        ]
+        .map(|(local, remote, state, user)| TcpSocket {
+            local: local.parse().unwrap(),
+            remote: remote.parse().unwrap(),
+            state,
+            send_queue: 0,
+            user,
+            inode: 0,
+        })
+    }
 
     #[test]
     fn only_the_exact_user_name_matches() {
@@ -109,8 +122,7 @@ mod tests {
 
     #[test]
     fn the_listener_is_found_for_the_right_address_family() {
-        let sockets: Vec<_> = TABLE.lines().filter_map(parse_entry).collect();
-        assert_eq!(sockets.len(), 5);
+        let sockets = sockets();
         let users = |client: &str, server: &str| {
             find_users(&sockets, client.parse().unwrap(), server.parse().unwrap())
                 .map(|users| users.into_iter().collect::<Vec<_>>())

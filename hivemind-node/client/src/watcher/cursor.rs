@@ -71,7 +71,7 @@ impl WatchCursor {
 
     /// The next query, for at most `limit` records. With `may_wait`, a query for changes waits a
     /// while for the first one.
-    pub(crate) fn next_query(&self, limit: u32, may_wait: bool) -> Query {
+    pub fn next_query(&self, limit: u32, may_wait: bool) -> Query {
         match &self.listing {
             Some(listing) => listing.pages.next_query(limit),
             // Before it waits for new records, the reader must know where they start.

@@ -32,7 +32,7 @@ const versionOf = ({ name }) => descriptions.byName?.get(name)?.version;
 /** @param {Host} host */
 function version(host) {
   if (!descriptions.byName && !descriptions.failure) return "…";
-  return versionOf(host) ?? h("span.note", { title: "Hosts report their version since 0.1.2" }, "unknown");
+  return versionOf(host) ?? h("span.note", { title: "The host has not reported its version yet" }, "unknown");
 }
 
 /** The neighbors of a host that is up probe it all the time. @param {Host} host */

@@ -57,7 +57,7 @@ export function dnsZones() {
   const running = servers.filter(({ reachable }) => reachable);
   const zones = (running.length ? running : servers).flatMap(({ dns_zone }) => dns_zone?.slice(0, -1) ?? []);
   const reason = servers.length
-    ? "unknown: DNS servers report their zone since version 0.1.2"
+    ? "unknown: no DNS server has reported its zone yet"
     : "none: no host has the role `dns_processor`";
   return { zones: [...new Set(zones)], reason };
 }

@@ -25,7 +25,7 @@ export const command = (run) => [
   run.reboot === true && h("span.note", {}, " reboot"),
 ];
 
-/** The field `failed` includes the untouched targets, and a cluster with older voters cannot list these. @param {Run} run */
+/** The field `failed` includes the untouched targets, and a list does not always know their number. @param {Run} run */
 export function progress(run) {
   const { succeeded, failed, untouched = 0, active } = run;
   const counts = { done: succeeded, failed: failed - untouched, untouched, running: active, waiting: openTargets(run) - active };

@@ -107,7 +107,7 @@ impl fmt::Display for AddressChoice {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_base::net::internal::AddressState;
+    use hivemind_base::net::AddressState;
 
     use super::*;
 

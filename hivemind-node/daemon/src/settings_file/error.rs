@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
 
-use hivemind_core::text_file::is_invisible;
+use hivemind_core::printable::is_invisible;
 use thiserror::Error;
 
 /// A setting that is not valid, with its place in the file.

@@ -90,7 +90,7 @@ impl Found {
 
 /// The first label of the machine's host name.
 pub(super) fn host_name() -> Result<NodeName, String> {
-    let text = hivemind_base::net::internal::host_name();
+    let text = hivemind_base::net::host_name();
     let label = text
         .trim()
         .split('.')

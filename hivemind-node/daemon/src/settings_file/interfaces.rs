@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use hivemind_base::net::internal::{AddressState, Ipv6Table};
+use hivemind_base::net::{AddressState, Ipv6Table};
 use nix::ifaddrs::getifaddrs;
 use nix::net::if_::InterfaceFlags;
 

@@ -2,8 +2,8 @@
 
 use hivemind_core::role::SettingValue;
 use hivemind_runtime::{CopyPrefixes, NodeBuilder};
+use hivemind_sections::RemoteServices;
 use hivemind_sections::catalog::names;
-use hivemind_sections::internal::RemoteServices;
 
 use super::toml_document::SettingsDocument;
 

@@ -1,8 +1,8 @@
 use std::path::Path;
 use std::time::Duration;
 
+use hivemind_api::Anonymous;
 use hivemind_core::role::{RoleSettings, SettingValue};
-use hivemind_server::Anonymous;
 
 use super::*;
 

@@ -6,16 +6,13 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use hivemind_api::model::DaemonSetting;
-use hivemind_base::toml_reader::{entries, key_path, line_and_column, syntax_message};
+use hivemind_base::toml_reader::{self, ErrorList, entries, key_path, line_and_column};
 use hivemind_core::role::{RoleSettings, SettingError, SettingValue};
 use toml::de::{DeTable, DeValue};
 
 use super::assignment::Assignment;
 use super::error::{InvalidSetting, SettingsFileError};
 use super::schema::{self, Table};
-
-/// The maximum number of errors reported for one file.
-const MAX_PROBLEMS: usize = 20;
 
 /// A line of a file. The line 0 stands for the whole file, or for a source that is not a file.
 #[derive(Clone)]
@@ -40,7 +37,8 @@ pub(super) struct SettingsDocument {
     values: BTreeMap<String, (Origin, SettingValue)>,
     /// The tables by their path.
     tables: BTreeMap<String, Origin>,
-    problems: Vec<(PathBuf, InvalidSetting)>,
+    /// The errors of the first file that has any, by their lines. Only these are reported.
+    problems: Option<(PathBuf, ErrorList<String>)>,
     /// The first file that is not TOML. Other errors may only follow from this one.
     syntax_error: Option<(PathBuf, InvalidSetting)>,
 }
@@ -54,7 +52,7 @@ impl SettingsDocument {
             main,
             values: BTreeMap::new(),
             tables: BTreeMap::new(),
-            problems: Vec::new(),
+            problems: None,
             syntax_error: None,
         }
     }
@@ -74,21 +72,15 @@ impl SettingsDocument {
         for (start, end) in bounds.iter().zip(&bounds[1..]) {
             let origin_of =
                 |offset: usize| Origin(path.to_owned(), line_and_column(text, start + offset).0);
-            let (content, errors) = DeTable::parse_recoverable(&text[*start..*end]);
-            let offset_of = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
-            if let Some(error) = errors.iter().min_by_key(|error| offset_of(error)) {
-                let problem = format!(
-                    "invalid TOML: {}",
-                    syntax_message(text, start + offset_of(error), error.message())
-                );
+            let (mut content, syntax_error) = toml_reader::parse(&text[*start..*end]);
+            if let Some((offset, message)) = syntax_error {
                 let invalid = InvalidSetting {
-                    line: origin_of(offset_of(error)).1,
+                    line: origin_of(offset).1,
                     key: String::new(),
-                    problem,
+                    problem: format!("invalid TOML: {message}"),
                 };
                 self.syntax_error.get_or_insert((path.to_owned(), invalid));
             }
-            let mut content = content.into_inner();
             for (offset, key, problem) in super::former_keys::translate(&mut content) {
                 self.add_problem(origin_of(offset), key.to_owned(), problem.to_owned());
             }
@@ -106,7 +98,7 @@ impl SettingsDocument {
         file.tables
             .into_iter()
             .for_each(|(path, origin)| _ = self.tables.entry(path).or_insert(origin));
-        self.problems.append(&mut file.problems);
+        self.problems = self.problems.take().or(file.problems);
         self.syntax_error = self.syntax_error.take().or(file.syntax_error);
     }
 
@@ -179,9 +171,11 @@ impl SettingsDocument {
     }
 
     fn add_problem(&mut self, Origin(file, line): Origin, key: String, problem: String) {
-        if self.problems.len() < MAX_PROBLEMS {
-            self.problems
-                .push((file, InvalidSetting { line, key, problem }));
+        let (first_file, errors) = self
+            .problems
+            .get_or_insert_with(|| (file.clone(), ErrorList::default()));
+        if *first_file == file {
+            errors.add(line, key, problem);
         }
     }
 
@@ -233,17 +227,20 @@ impl SettingsDocument {
 
     /// Returns the settings, or the recorded errors of the first file that has any.
     pub(super) fn finish<T>(self, settings: Option<T>) -> Result<T, SettingsFileError> {
-        let problems = self.syntax_error.map_or(self.problems, |error| vec![error]);
-        let path = match (problems.first(), settings) {
-            (None, Some(settings)) => return Ok(settings),
-            (first, _) => first.map_or(self.main, |(file, _)| file.clone()),
+        let (path, problems) = match (self.syntax_error, self.problems, settings) {
+            (Some((path, error)), ..) => (path, vec![error]),
+            (None, Some((path, errors)), _) => {
+                let (errors, _) = errors.into_first();
+                let problems = errors.into_iter().map(|error| InvalidSetting {
+                    line: error.position,
+                    key: error.key,
+                    problem: error.problem,
+                });
+                (path, problems.collect())
+            }
+            (None, None, Some(settings)) => return Ok(settings),
+            (None, None, None) => (self.main, Vec::new()),
         };
-        let mut problems: Vec<_> = problems
-            .into_iter()
-            .filter(|(file, _)| *file == path)
-            .map(|(_, problem)| problem)
-            .collect();
-        problems.sort_by_key(|problem| problem.line);
         Err(SettingsFileError::Invalid { path, problems })
     }
 

@@ -24,7 +24,6 @@ use hivemind_client::{BoxFuture, ClientError, NodeSide as _, RegionClient};
 use hivemind_core::keys::hash;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject, SubjectFilter};
 use hivemind_core::view::View;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
@@ -111,11 +110,11 @@ impl<'a> Announcements<'a> {
         );
     }
 
-    /// Whether the host has a site whose readers understand the section.
+    /// Whether the host has a site .
     pub fn are_possible(self) -> bool {
         self.node
             .view()
-            .is_some_and(|view| view.site().is_some() && view.cluster_state.has_feature(V0_1_3))
+            .is_some_and(|view| view.site().is_some() )
     }
 
     /// Whether a read of the registry can find nothing but the entries of this host.

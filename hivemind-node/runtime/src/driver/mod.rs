@@ -51,7 +51,7 @@ use crate::problem_board::ProblemSubscriber;
 use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
-use hivemind_sections::internal::{RemoteServices, used_part};
+use hivemind_sections::{RemoteServices, used_part};
 use hivemind_storage::Storage;
 use hivemind_storage::internal::DiskBudget;
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};

@@ -18,7 +18,7 @@ use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
-use hivemind_sections::internal::HostRecords;
+use hivemind_sections::HostRecords;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::oneshot;
 use tokio::time::Instant;

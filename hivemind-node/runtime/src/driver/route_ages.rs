@@ -6,8 +6,7 @@ use hivemind_core::machine::Machine;
 use hivemind_core::time::Now;
 use hivemind_core::wire::codec::SECTION_LIMIT;
 use hivemind_core::wire::host_config::{CONFIG_LIMIT, Section};
-use hivemind_sections::internal::{HostRecords, Moment, RouteHistory};
-use hivemind_sections::{HttpSection, Section as _};
+use hivemind_sections::{HostRecords, HttpSection, Moment, RouteHistory, Section as _};
 
 /// Dates the routes of this node.
 pub(super) struct RouteAges {

@@ -27,7 +27,6 @@ use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_pki::{
     CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity,
     has_authority_key_id,
@@ -38,7 +37,7 @@ use tokio::time::Instant;
 
 use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
-use super::distrust::{self, FailedHandshakes, distrusted_server};
+use super::distrust::{self,  distrusted_server};
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
 use super::{renew_certificate, save_certificate};
 use crate::NodeHandle;
@@ -271,7 +270,7 @@ impl CertificateRenewal {
         let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
         let mut paused_until = started;
-        let mut failed_handshakes = FailedHandshakes::default();
+        
         // A certificate of an older version is replaced early, but only once: the issuer may have
         // been downgraded to that version.
         let mut may_upgrade = true;
@@ -302,7 +301,7 @@ impl CertificateRenewal {
             }
             if may_upgrade
                 && let Some(view) = self.handle.view()
-                && self.can_upgrade_certificate(&view)
+                && self.can_upgrade_certificate()
             {
                 may_upgrade = false;
                 schedule.renew_within(self.renewal_delay(&view));
@@ -310,12 +309,6 @@ impl CertificateRenewal {
             let refused = self.refused_handshakes();
             let missed_rotation =
                 missed_rotation.check(refused, self.time_without_leader(started), Instant::now());
-            let problem = self
-                .handle
-                .view()
-                .and_then(|view| failed_handshakes.problem(refused, &view, Instant::now()));
-            self.handle
-                .set_problems_of("handshakes", ProblemKind::Certificate, problem);
             if awaits_link && self.has_quorum() {
                 awaits_link = false;
                 schedule.due_at = Instant::now();
@@ -501,7 +494,7 @@ impl CertificateRenewal {
 
     /// Returns whether strict clients refuse this node's certificate, and would accept a renewed
     /// one.
-    fn can_upgrade_certificate(&self, view: &View) -> bool {
+    fn can_upgrade_certificate(&self) -> bool {
         if self
             .identity
             .chain()
@@ -510,17 +503,10 @@ impl CertificateRenewal {
         {
             return false;
         }
-        // Any voter may respond to the request. Older nodes accept the new certificate, so the
-        // feature need not be enabled.
-        let is_upgraded = |voter| {
-            view.member(voter)
-                .is_some_and(|voter| voter.features.iter().any(|name| name.as_str() == V0_1_3))
-        };
-        self.ca_keys.current().is_some()
-            || (self.has_quorum() && view.cluster_state.voters().all(is_upgraded))
-    }
+        self.ca_keys.current().is_some() || self.has_quorum()
+}
 
-    /// Returns a random delay before an early renewal, so that the members do not all send requests
+/// Returns a random delay before an early renewal, so that the members do not all send requests
     /// at once. Voters with the CA key do not wait.
     fn renewal_delay(&mut self, view: &View) -> Duration {
         let has_ca_key = self.ca_keys.current().is_some();

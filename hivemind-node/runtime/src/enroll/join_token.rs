@@ -13,9 +13,9 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64URL_NOPAD;
+use hivemind_base::text_file;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
-use hivemind_core::text_file;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::{Ed25519Keys, KeyError};

@@ -37,7 +37,7 @@ pub use crate::rpc::member_checks::{ask_members, check_reachable, own_addresses}
 pub use crate::rpc::protocol::ClusterStatus;
 use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
 pub use crate::rpc::region_copies::{
-    ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies,
+    ask_for_copies,  likely_hosts_of_copies,
 };
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;

@@ -9,7 +9,6 @@ use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::CredentialId;
-use hivemind_core::wire::feature::V0_1_3;
 use tokio::time::sleep;
 
 use crate::NodeHandle;
@@ -38,7 +37,7 @@ pub(super) async fn report_credentials(node: &NodeHandle) {
         .expect("the node has the sender of the channel");
     let generation_of = |view: &View| view.cluster_state.epoch().generation;
     while let Some(generation) = node
-        .wait_for_view(|view| view.cluster_state.has_feature(V0_1_3))
+        .wait_for_view(|_| true)
         .await
         .map(|view| generation_of(&view))
     {

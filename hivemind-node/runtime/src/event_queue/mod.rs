@@ -30,7 +30,6 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, StreamName};
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, SITES};
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
 use tokio::sync::watch;
@@ -252,15 +251,6 @@ impl<'a> EventQueue<'a> {
             reason: "the node is not a member yet".to_owned(),
         };
         let view = self.node.view().ok_or_else(not_a_member)?;
-        if let Some(feature) = [SITES, RECORDS_3, SESSIONS, RECORDS_2]
-            .into_iter()
-            .find(|feature| !view.cluster_state.has_feature(feature))
-        {
-            let reason = format!(
-                "it needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why"
-            );
-            return Err(ClientError::QueueUnusable { reason });
-        }
         if let Err(
             error @ (ClientError::NoSuchRegion { .. }
             | ClientError::NoRecords { .. }

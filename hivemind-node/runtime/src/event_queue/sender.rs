@@ -24,7 +24,6 @@ use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{EVENTS, StreamConfig};
 use hivemind_core::wire::access::PresentedSecret;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep, timeout};
@@ -181,13 +180,12 @@ impl Sender {
     async fn check_ids(&self, entries: &mut Vec<Entry>) -> Result<(), ClientError> {
         let all = Vec::from_iter(entries.iter().map(|entry| entry.id));
         let find = move |store: &mut Store| {
-            let mut numbered = all.into_iter().enumerate();
-            Ok(numbered.find_map(|(at, id)| Some((at, store.ids.unchecked_from(id)?))))
+            Ok(all.into_iter().find_map(|id| store.ids.unchecked_from(id)))
         };
-        let Some((first, ids)) = self.queue.run(find).await? else {
+        let Some(ids) = self.queue.run(find).await? else {
             return Ok(());
         };
-        let written = self.first_written(&entries[first], &ids).await?;
+        let written = self.first_written(&ids).await?;
         let written = written.unwrap_or(ids.end..ids.end);
         let mut uncertain =
             entries.split_off(entries.partition_point(|entry| entry.id < written.start));
@@ -207,37 +205,19 @@ impl Sender {
         Ok(())
     }
 
-    /// Asks the region for the first of `ids` that it has. They begin with the id of `entry`.
+    /// Asks the region for the first of `ids` that it has.
     async fn first_written(
-        &self,
-        entry: &Entry,
-        ids: &Range<u128>,
+        &self, ids: &Range<u128>,
     ) -> Result<Option<Range<u128>>, ClientError> {
         let query = requests::WrittenQueueIds {
             host: self.host.clone(),
             ids: ids.clone(),
         };
         let region = self.node.region(&self.queue.region);
-        match region.read(query, Consistency::Latest).await {
-            // Older voters cannot look behind the gap that a refused event leaves.
-            Err(ClientError::Unsupported) => {
-                let count = self.count_written_from(entry).await?;
-                Ok((count > 0).then(|| entry.id..entry.id + count as u128))
-            }
-            written => written,
-        }
-    }
+        region.read(query, Consistency::Latest).await
+}
 
-    /// Asks the region how many consecutive ids it has, starting at this event's id.
-    async fn count_written_from(&self, entry: &Entry) -> Result<usize, ClientError> {
-        let question = GroupRequest {
-            body: encode(self.empty_batch(entry)).into(),
-            credential: None,
-        };
-        arrived(propose(&self.node, &self.queue, question).await?).await
-    }
-
-    fn chunk_bytes(&self) -> u64 {
+fn chunk_bytes(&self) -> u64 {
         self.size.bytes().min(max_chunk_size(&self.node))
     }
 
@@ -245,14 +225,10 @@ impl Sender {
         let has_begun = self.confirmed.is_some_and(|(id, _)| id == entry.id);
         let is_large =
             entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.chunk_bytes() as usize);
-        (has_begun || is_large)
-            && self
-                .node
-                .view()
-                .is_some_and(|view| view.cluster_state.has_feature(V0_1_3))
-    }
+        has_begun || is_large
+}
 
-    /// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
+/// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
     /// has the whole event, and else 0.
     async fn write_chunks(&mut self, entry: &Entry) -> Result<usize, ClientError> {
         let start = self
@@ -505,10 +481,9 @@ async fn reply_to(
 mod tests {
     use hivemind_client::ReadStart;
     use hivemind_client::later::{QueueLength, QueuedEvent};
-    use hivemind_core::regions::{RegionQuery, StreamName, Subject, SubjectFilter};
-    use hivemind_core::settings::Settings;
+    use hivemind_core::regions::{ StreamName, Subject, SubjectFilter};
+    
     use hivemind_core::time::Timestamp;
-    use hivemind_core::wire::feature::V0_1_4;
 
     use super::super::EventQueue;
     use super::super::store::{Fate, NewEvents};
@@ -533,7 +508,7 @@ mod tests {
     }
 
     async fn bodies(node: &NodeHandle) -> Vec<bytes::Bytes> {
-        let query = RegionQuery::Records {
+        let query = hivemind_records::Query::Records {
             stream: StreamName::new("log").unwrap(),
             filter: SubjectFilter::all(),
             from: ReadStart::Oldest,
@@ -541,7 +516,7 @@ mod tests {
             wait: false,
         };
         let client = node.region(RegionName::GLOBAL);
-        let page = client.records(&query, Consistency::Latest).await.unwrap();
+        let page = client.page(&query, Consistency::Latest).await.unwrap();
         Vec::from_iter(page.records.iter().map(|record| record.body.clone()))
     }
 
@@ -575,10 +550,6 @@ mod tests {
         check_revert(Revert::WithRestart).await;
     }
 
-    #[tokio::test]
-    async fn older_voters_find_a_repeated_id_that_follows_no_refused_event() {
-        check_revert(Revert::WithOlderVoters).await;
-    }
 
     #[tokio::test]
     async fn an_old_copy_of_the_queue_repeats_no_event_after_many_later_ones() {
@@ -595,7 +566,7 @@ mod tests {
             .args([folder.path(), copy.path()])
             .status();
         assert!(copied.unwrap().success());
-        // A new region needs a moment to enable its features.
+        // A new region needs a moment to begin its rules.
         while sender.send_round().await == Err(ClientError::Unsupported) {
             sleep(Duration::from_millis(10)).await;
         }
@@ -618,18 +589,12 @@ mod tests {
     enum Revert {
         Plain,
         WithRestart,
-        WithOlderVoters,
+        
     }
 
     async fn check_revert(revert: Revert) {
-        let is_upgraded = revert != Revert::WithOlderVoters;
-        let mut settings = Settings::one_machine();
-        settings
-            .features
-            .retain(|name| is_upgraded || name.as_str() != V0_1_4);
-        let options = TestClusterOptions::new(1).settings(settings);
-        let cluster = options.start().await.unwrap();
-        let node = cluster.node("node1").unwrap();
+        let cluster = TestClusterOptions::new(1).start().await.unwrap();
+let node = cluster.node("node1").unwrap();
         create_stream(node).await;
         let folder = tempfile::tempdir().unwrap();
         let mut sender = sender_in(folder.path(), node);
@@ -637,19 +602,20 @@ mod tests {
         add(&sender, "before").await;
 
         // Between the snapshot and the revert, the host delivers this event and a later one.
-        // The region refuses those between them. Older voters cannot look behind such a gap.
-        let gap: &[&str] = if is_upgraded { &["refused id"] } else { &[] };
+        // The region refuses those between them. 
+        let gap: &[&str] = &["refused id"];
         let before = queue.run(|store| store.oldest(1)).await.unwrap().remove(0);
-        // A new region needs a moment to enable its features.
-        while sender.count_written_from(&before).await == Err(ClientError::Unsupported)
-            || node.view().unwrap().cluster_state.has_feature(V0_1_4) != is_upgraded
-        {
-            sleep(Duration::from_millis(10)).await;
-        }
         let mut forgotten = before.clone();
         forgotten.id += 1 + gap.len() as u128;
         forgotten.event.body = "forgotten".into();
-        assert_eq!(sender.write(&[before]).await, Ok(1));
+        // A new region needs a moment to begin its rules.
+let written = loop {
+match sender.write(std::slice::from_ref(&before)).await {
+Err(ClientError::Unsupported) => sleep(Duration::from_millis(10)).await,
+written => break written,
+}
+};
+assert_eq!(written, Ok(1));
         assert_eq!(sender.write(&[forgotten]).await, Ok(1));
 
         for text in gap {

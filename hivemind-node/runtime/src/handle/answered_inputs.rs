@@ -60,7 +60,6 @@ impl NodeHandle {
     }
 
     /// See [`MachineInput::CompareCopies`]. A survey has the response.
-    #[doc(hidden)]
     pub async fn request_comparison(
         &self,
         group: GroupId,

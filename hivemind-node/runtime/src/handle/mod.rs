@@ -5,10 +5,10 @@ mod answered_inputs;
 mod error;
 pub(crate) mod recent_commit;
 mod region_access;
-mod released;
 pub(crate) mod shared_waits;
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,10 +40,8 @@ use tokio::time::Instant;
 
 pub use error::{NodePublishError, ReadError};
 pub use region_access::until_offline;
-pub(crate) use released::propose_encoded;
-pub use released::{ask_later, propose_later};
 
-use crate::NodeHandle;
+use crate::{DiskBudget, NodeHandle};
 use crate::commands::Commands;
 use crate::driver::{
     AppliedEvent, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason,
@@ -213,7 +211,22 @@ impl NodeHandle {
         Some(Instant::now().saturating_duration_since(self.clock.instant(heard)))
     }
 
-    /// Time since the start of the node.
+    /// The budget that each writer to the data directory must ask.
+pub fn disk_budget(&self) -> DiskBudget {
+self.disk_budget.clone()
+}
+
+/// The data directory. `None` if the node keeps everything in memory.
+pub fn data_folder(&self) -> Option<PathBuf> {
+self.disk_budget.folder()
+}
+
+/// Lets the roles compute their desired states again, after a change of their settings.
+pub async fn update_roles(&self) {
+self.send_input(MachineInput::RoleSettingsChanged).await;
+}
+
+/// Time since the start of the node.
     pub fn uptime(&self) -> Duration {
         self.clock.now().time.since_origin()
     }
@@ -230,20 +243,17 @@ impl NodeHandle {
     }
 
     /// Like [`NodeHandle::problems`], with ids, notices and causes.
-    #[doc(hidden)]
     pub async fn problem_list(&self) -> Option<ProblemList> {
         self.problems().await?;
         self.query(last_problem_list).await.ok()
     }
 
     /// Replaces the problems from one source.
-    #[doc(hidden)]
     pub fn report_symptoms(&self, source: &str, symptoms: Vec<Symptom>) {
         self.problems.report(source, symptoms);
     }
 
     /// Replaces the problems of this kind from one source outside the node. For `hivemind-lite`.
-    #[doc(hidden)]
     pub fn replace_problems(&self, kind: ProblemKind, source: &str, problems: Vec<String>) {
         self.problems.set(kind, source, problems);
     }
@@ -316,7 +326,6 @@ impl NodeHandle {
     }
 
     /// The bytes of this node's connections across the link of each ship, since the start.
-    #[doc(hidden)]
     pub fn ship_bytes(&self) -> impl Iterator<Item = (String, LinkBytes)> + use<> {
         self.transport.ship_bytes().into_iter()
     }

@@ -7,21 +7,22 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_client::internal::{
     DatedReply, Link, Operation, OperationRetry, Query, QueryRetry, Refusal, Reply,
-    require_features, wire,
+    wire,
 };
-use hivemind_client::{BoxFuture, ClientError, Consistency, NodeSide as _, RegionClient, Retry};
+use hivemind_client::{ApiNode, NodeAccess, BoxFuture, ClientError, Consistency, NodeSide as _, RegionClient, Retry};
 use hivemind_core::groups::AccessError;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{NewRecord, ReadStart, Revision};
+use hivemind_core::regions::{NewRecord, ReadStart, Revision, StreamName};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::RECORDS_3;
+use hivemind_core::wire::feature::V0_2_0;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{reads_in_chunks, refuse_private_log};
+use hivemind_records::internal::{Rules, reads_in_chunks, refuse_private_log};
 use tokio::time::{Instant, sleep};
 
 use crate::NodeHandle;
 use crate::announcements::Announcements;
+use crate::event_queue::EventQueue;
 use crate::group_calls::{group_of, result_of};
 
 /// How long a node retries an operation after a refusal that passes by itself.
@@ -30,6 +31,38 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(4);
 const ATTEMPT_DELAY: Duration = Duration::from_millis(100);
 /// Each read has this long to succeed, even if the node seems to be offline.
 const OFFLINE_GRACE: Duration = Duration::from_millis(100);
+
+impl NodeAccess for NodeHandle {
+    fn queue<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        stream: &'a StreamName,
+        records: &'a [NewRecord],
+        key: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), ClientError>> {
+        Box::pin(EventQueue::of(self).add(client, stream, records, key))
+    }
+
+    fn api_node(&self) -> &dyn ApiNode {
+        self
+    }
+
+    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
+        Some(
+            self.view()?
+                .cluster_state
+                .credential_of(&secret.hash())?
+                .1
+                .label
+                .as_str()
+                .into(),
+        )
+    }
+
+    fn is_running(&self) -> bool {
+        NodeHandle::is_running(self)
+    }
+}
 
 impl Link for NodeHandle {
     fn send_operation<'a>(
@@ -122,16 +155,30 @@ fn has_ended(node: &NodeHandle, secret: &PresentedSecret) -> bool {
     found.is_some_and(|(_, status)| !status.is_valid())
 }
 
-pub(super) fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupRequest {
+fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupRequest {
     GroupRequest {
         body: body.into(),
         credential: client.credential().cloned(),
     }
 }
 
+/// Keeps a request from voters of version 0.1.5, which would take it for a violation of the
+/// protocol.
+fn require_rules(node: &NodeHandle, rules: Rules) -> Result<(), ClientError> {
+if rules < Rules::Jobs {
+return Ok(());
+}
+let view = node.view().ok_or(ClientError::Unavailable)?;
+if view.cluster_state.has_feature(V0_2_0) {
+Ok(())
+} else {
+Err(ClientError::Unsupported)
+}
+}
+
 /// Returns the encoded result. Every operation of every route passes here, so none can forget its
-/// features or its `Idempotency-Key`.
-pub(super) async fn propose(
+/// rules or its `Idempotency-Key`.
+async fn propose(
     node: &NodeHandle,
     client: &RegionClient,
     operation: &Operation,
@@ -142,12 +189,7 @@ pub(super) async fn propose(
             .check_anonymous(client.region())
             .map_err(Refusal::from)?;
     }
-    if let Err(missing) = require_features(node, operation.features()) {
-        let Some(simpler) = operation.without_features().map(Box::new) else {
-            return Err(missing);
-        };
-        return Box::pin(propose(node, client, &simpler, retries_unknown)).await;
-    }
+require_rules(node, operation.rules())?;
 
     let retry = if operation.retry() == OperationRetry::Idempotent {
         None
@@ -166,8 +208,8 @@ pub(super) async fn propose(
             )
             .await;
         let is_transient = match &mut outcome {
-            // A region follows the features a moment after the cluster. A step needs them too.
-            GroupOutcome::Invalid => retry.is_some() || !operation.features().is_empty(),
+            // A new region needs a moment to begin its rules. A step needs them too.
+            GroupOutcome::Invalid => retry.is_some() || operation.rules() > Rules::First,
             GroupOutcome::Denied { result } => waits_for_losses(operation, result),
             GroupOutcome::Applied { result, .. } => {
                 if let Some(retry) = retry {
@@ -180,7 +222,7 @@ pub(super) async fn propose(
         if !is_transient
             || Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + RETRY_TIMEOUT)
         {
-            return conclude(node, client, operation, outcome);
+            return conclude(node, client, outcome);
         }
 
         // The region has an idempotency record for this attempt, and would repeat its refusal.
@@ -211,16 +253,8 @@ fn waits_for_losses(operation: &Operation, result: &[u8]) -> bool {
 fn conclude(
     node: &NodeHandle,
     client: &RegionClient,
-    operation: &Operation,
     outcome: GroupOutcome,
 ) -> Result<Bytes, ClientError> {
-    // A leader of an earlier version cannot decode such an operation, so only this node can give
-    // the reason.
-    if matches!(outcome, GroupOutcome::Invalid)
-        && let Err(refusal) = operation.check_released_lengths()
-    {
-        return Ok(wire::encode_result(Err(refusal)).into());
-    }
     if matches!(outcome, GroupOutcome::Applied { .. }) {
         node.table_copies.silence.note_answer(client.region());
         if **client.region() == *RegionName::GLOBAL
@@ -367,24 +401,14 @@ async fn share_or_ask_voters(
     }
 }
 
-pub(super) async fn ask_voters(
+async fn ask_voters(
     node: &NodeHandle,
     client: &RegionClient,
     query: &Query,
     consistency: Consistency,
 ) -> Result<Reply, ClientError> {
-    require_features(node, query.features())?;
-    // An older voter would take the query for a violation of the protocol.
-    if let Err(refusal) = query.check_released_lengths()
-        && !node
-            .view()
-            .ok_or(ClientError::Unavailable)?
-            .cluster_state
-            .has_feature(RECORDS_3)
-    {
-        return Err(refusal.into());
-    }
-    let is_linearizable = consistency == Consistency::Latest;
+    require_rules(node, query.rules())?;
+let is_linearizable = consistency == Consistency::Latest;
     let answer = node
         .query_group(
             group_of(node, client.region())?,

@@ -3,8 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 
-use hivemind_base::net::internal::Ipv6Table;
-use hivemind_base::net::source_address;
+use hivemind_base::net::{Ipv6Table, source_address};
 
 use crate::seeds::Seed;
 

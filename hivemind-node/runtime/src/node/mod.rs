@@ -50,7 +50,7 @@ pub struct Node {
     tasks: TaskTracker,
     shutdown: oneshot::Sender<ShutdownMode>,
     /// What the data directory said about this member at the start.
-    pub(crate) stored_member: Option<MemberInfo>,
+    stored_member: Option<MemberInfo>,
 }
 
 impl Node {
@@ -115,12 +115,16 @@ impl Node {
     }
 
     /// The node's public key, which never changes.
-    #[doc(hidden)]
     pub fn public(&self) -> PublicKey {
         self.transport.public()
     }
 
-    /// Drops traffic with chosen peers, for tests.
+    /// The member that the node was at the end of its last run. Its first view may be newer.
+pub fn stored_member(&self) -> Option<&MemberInfo> {
+self.stored_member.as_ref()
+}
+
+/// Drops traffic with chosen peers, for tests.
     #[doc(hidden)]
     pub fn filter(&self) -> &PartitionFilter {
         self.transport.filter()

@@ -15,9 +15,8 @@ use hivemind_core::role::{
     AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext,
 };
 use hivemind_pki::NodeIdentity;
-use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::ChangeRequest;
-use hivemind_sections::internal::RemoteServices;
+use hivemind_sections::{RemoteServices, ServiceRegistry};
 use hivemind_transport::{Inbox, Transport};
 use tokio::runtime::Handle;
 use tokio::sync::{broadcast, mpsc, oneshot, watch};

@@ -12,7 +12,6 @@ use hivemind_core::wire::access::{
 };
 use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::SITES;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::SiteName;
@@ -120,7 +119,6 @@ impl CredentialSecret {
     ///
     /// # Errors
     /// The system provided no randomness.
-    #[doc(hidden)]
     pub fn generate() -> Result<Self, KeyError> {
         let mut secret = [0; 32];
         SystemRandom::new()
@@ -144,7 +142,6 @@ impl CredentialSecret {
 
     /// A short text with which the owner of a secret can tell whether the credential with this id
     /// has it.
-    #[doc(hidden)]
     pub fn fingerprint(id: &str, secret_hash: &Digest256) -> String {
         HEXLOWER.encode(&hash(&[id.as_bytes(), &secret_hash.0[..]]).0[..4])
     }
@@ -189,7 +186,7 @@ impl NewCredential {
 impl NodeHandle {
     /// Creates a join token for ephemeral hosts, which cannot vote. The cluster forgets a host that
     /// has been down for `forget_after`: 1 s to 30 days. The uses of the token are the number of
-    /// hosts that it admits at a time. Only voters can do this, with the feature `hosts-2`.
+    /// hosts that it admits at a time. Only voters can do this.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -218,8 +215,7 @@ impl NodeHandle {
     }
 
     /// Creates a join token whose hosts are all in this site. With `forget_after`, they are
-    /// [ephemeral](Self::create_ephemeral_token). Only voters can do this, with the feature
-    /// `sites`.
+    /// [ephemeral](Self::create_ephemeral_token). Only voters can do this.
     ///
     /// # Errors
     /// [`SecretCreationError`].
@@ -229,10 +225,6 @@ impl NodeHandle {
         site: SiteName,
         forget_after: Option<Duration>,
     ) -> Result<JoinToken, SecretCreationError> {
-        let view = self.view().ok_or(SecretCreationError::NotAMember)?;
-        view.cluster_state
-            .require_feature(Some(SITES))
-            .map_err(|refusal| SecretCreationError::NotCommitted(Outcome::Refused(refusal)))?;
         let token = match forget_after {
             Some(forget_after) => self.create_ephemeral_token(request, forget_after).await?,
             None => self.create_token(request).await?,
@@ -315,12 +307,9 @@ impl NodeHandle {
         self.issue_credential(label, right, grants, None, None)
             .await
     }
-}
 
-#[doc(hidden)]
-impl NodeHandle {
     /// Creates a credential with an optional TTL. With `adopted`, it has this secret instead of a
-    /// new one. All versions know a secret only by its hash, so that needs no feature.
+    /// new one. 
     ///
     /// # Errors
     /// [`SecretCreationError`]. It is refused if another credential has the secret.

@@ -96,7 +96,6 @@ impl Outbox {
     }
 
     /// Keeps the outbox within the budget of its disk.
-    #[doc(hidden)]
     #[must_use]
     pub fn within(self, budget: &DiskBudget) -> Self {
         Outbox {

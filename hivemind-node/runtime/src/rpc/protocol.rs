@@ -13,7 +13,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::target_tree::TargetProof;
-use hivemind_sections::internal::{Guard, RouteUse};
+use hivemind_sections::{Guard, RouteUse};
 use quinn::{Connection, RecvStream, SendStream, WriteError};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -27,9 +27,9 @@ pub(crate) const MAX_CERTIFICATES: usize = 2;
 pub(crate) const MAX_VOTERS: usize = 16;
 /// A voter that a backup has restored has a replica of each region.
 const MAX_RESPONSE_LENGTH: usize = 64 << 10;
-/// The maximum number of replicas of regions in a response to version 0.1.2.
+/// The maximum number of replicas of regions in a response to [`EnrollmentRequest::RegionCopies`].
 pub(crate) const MAX_COPIES: usize = 64;
-/// The same for later versions.
+/// The same with details.
 pub(crate) const MAX_DETAILED_COPIES: usize = 400;
 /// The maximum time to transfer the snapshot of a region, or a chunk of one of its files.
 pub(crate) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
@@ -80,10 +80,9 @@ pub(crate) enum EnrollmentRequest {
     /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The
     /// client does not end the stream.
     Tunnel,
-    /// Like `RegionCopies`, with the details of each replica. It needs the feature `v0-1-3`.
+    /// Like `RegionCopies`, with the details of each replica.
     DetailedCopies { known: Vec<RegionName> },
-    /// Send a chunk of the file of a run. Only for its targets. It needs the feature `v0-1-3`, and
-    /// has a response of its own.
+    /// Send a chunk of the file of a run. Only for its targets. It has a response of its own.
     RunFile(PieceRequest),
     /// Note that the host with this key does not trust the CA of the server.
     Distrust {

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::ids::GroupId;
+
 use hivemind_core::machine::HostCopies;
-use hivemind_core::wire::feature;
+
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_pki::NodeIdentity;
@@ -15,7 +15,7 @@ use rustls::pki_types::CertificateDer;
 use super::client::{ExpectedCa, RpcClient};
 use super::enroll_error::EnrollError;
 use super::member_checks::ask_all;
-use super::protocol::{CopyAnswer, EnrollmentRequest, EnrollmentResponse};
+use super::protocol::{ EnrollmentRequest, EnrollmentResponse};
 
 /// The maximum number of members to ask, unless more have a replica in use.
 const MAX_ASKED_HOSTS: usize = 256;
@@ -66,10 +66,7 @@ pub async fn ask_for_copies(
         .values()
         .map(|region| region.name.clone())
         .collect();
-    let request = match state.has_feature(feature::V0_1_3) {
-        true => EnrollmentRequest::DetailedCopies { known },
-        false => EnrollmentRequest::RegionCopies { known },
-    };
+let request = EnrollmentRequest::DetailedCopies { known };
     let answers = ask_all(client, addresses, request).await;
     let mut hosts: Vec<HostCopies> = answers
         .into_iter()
@@ -82,7 +79,7 @@ pub async fn ask_for_copies(
 
 fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
     match response {
-        EnrollmentResponse::RegionCopies(host) => Some(host),
+        
         EnrollmentResponse::DetailedCopies(mut host, details) => {
             for (copy, details) in host.copies.iter_mut().zip(details) {
                 details.add_to(copy);
@@ -93,41 +90,3 @@ fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
     }
 }
 
-/// Asks members of the first release for their replicas of one Raft group. This node follows
-/// `generation`.
-pub async fn ask_for_copies_of_group(
-    identity: &NodeIdentity,
-    members: Vec<&MemberInfo>,
-    (group, name): (GroupId, &RegionName),
-    generation: u16,
-) -> Result<Vec<HostCopies>, EnrollError> {
-    let addresses: Vec<SocketAddr> = members
-        .iter()
-        .flat_map(|member| member.addresses.iter().copied())
-        .collect();
-    let request = EnrollmentRequest::RegionCopy { group, generation };
-    let answers = ask_all(
-        RpcClient::member_or_anonymous(identity)?,
-        addresses,
-        request,
-    )
-    .await;
-    let copies = |member: &MemberInfo| {
-        let copy = match answers
-            .iter()
-            .find(|(address, _)| member.addresses.contains(address))?
-            .1
-        {
-            EnrollmentResponse::RegionCopy(CopyAnswer::Copy(copy)) => Some(copy),
-            EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy) => None,
-            _ => return None,
-        };
-        Some(HostCopies::of_one_group(
-            member.name.clone(),
-            member.node,
-            (group, name),
-            copy,
-        ))
-    };
-    Ok(members.into_iter().filter_map(copies).collect())
-}

@@ -5,9 +5,9 @@ use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::HEXLOWER;
+use hivemind_base::text_file;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::keys::Keys as _;
-use hivemind_core::text_file;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::run::{RunRequest, RunSpec, SignedRun};
 use hivemind_core::wire::target_tree::TargetTree;
@@ -52,7 +52,7 @@ impl SigningKey {
     }
 
     /// Signs a command for these hosts, together with a random number and the time.
-    #[doc(hidden)]
+    
     pub fn sign(
         &self,
         spec: RunSpec,

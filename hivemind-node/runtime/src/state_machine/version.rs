@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::internal::{VersionStatus, comparison, surveyed_comparisons};
-use hivemind_core::wire::feature;
+
 use tokio::time::{interval, timeout};
 
 use super::replica::group_of;
@@ -29,20 +29,11 @@ pub struct StateMachineVersion {
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// The version, as one voter knows it now. Both numbers are 1 until the cluster has enabled the
-    /// feature `v0-1-3`.
+    /// The version, as one voter knows it now. 
     ///
     /// # Errors
     /// [`StateMachineError::Unavailable`] if no voter responds.
     pub async fn version(&self) -> Result<StateMachineVersion, StateMachineError> {
-        let view = self.node.view().ok_or(StateMachineError::Unavailable)?;
-        if !view.cluster_state.has_feature(feature::V0_1_3) {
-            return Ok(StateMachineVersion {
-                current: 1,
-                newest: 1,
-                held_back_by: Vec::new(),
-            });
-        }
         let status = timeout(TIMEOUT, self.version_status())
             .await
             .ok()

@@ -8,7 +8,7 @@ use hivemind_core::internal::StateMark;
 use super::StateMachine;
 use super::replicated::{Replicated, StateMachineError, encode_query};
 
-/// A voter of version 0.1.2 cannot report a change, so the query is repeated at this interval.
+/// If a voter does not report changes, the query is repeated at this interval.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Responds to a query again after each change of the state. [`Replicated::watch`] creates it.

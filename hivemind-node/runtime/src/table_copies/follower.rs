@@ -283,7 +283,7 @@ impl Follower {
                 Ok(group) => {
                     let wanted = Subscription {
                         group,
-                        filter: filter_for_voters(&keys, &view),
+                        filter: filter_for_voters(&keys),
                         keys,
                     };
                     let known = current.take().filter(|(known, _)| *known == wanted);

@@ -28,10 +28,9 @@ use hivemind_core::regions::{ReadStart, Revision, StreamName, SubjectFilter, Tab
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::InstanceFilter;
-use hivemind_sections::internal::RemoteServices;
+use hivemind_sections::RemoteServices;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -301,7 +300,7 @@ impl TableCopies {
 
     /// Selects the changes that the cache of the registry gets.
     pub(crate) fn registry_filter(&self, view: &View) -> SubjectFilter {
-        filter_for_voters(&self.wanted_keys(&TableId::registry(), view), view)
+        filter_for_voters(&self.wanted_keys(&TableId::registry(), view))
     }
 
     /// The cache of the registry, with the keys that it has.
@@ -576,16 +575,9 @@ impl Entries {
     }
 }
 
-/// The filter with which the voters send these keys. Those of version 0.1.2 also send the locks,
-/// and the follower leaves them out.
-fn filter_for_voters(keys: &CopyPrefixes, view: &View) -> SubjectFilter {
-    let filter = keys.filter().expect("the length was checked");
-    match InstanceFilter::of(&filter) {
-        Some(instances) if !view.cluster_state.has_feature(V0_1_3) => {
-            instances.candidates().clone()
-        }
-        _ => filter,
-    }
+/// The filter with which the voters send these keys.
+fn filter_for_voters(keys: &CopyPrefixes) -> SubjectFilter {
+keys.filter().expect("the length was checked")
 }
 
 /// Whether the node has all records of a region, because it is a voter or about to become one.

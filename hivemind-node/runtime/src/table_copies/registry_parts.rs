@@ -13,7 +13,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::internal::InstanceFilter;
-use hivemind_sections::internal::RemoteServices;
+use hivemind_sections::RemoteServices;
 
 /// The marks of services with leases. They decide the field `master`, so a cache has them exactly
 /// if it has instances.

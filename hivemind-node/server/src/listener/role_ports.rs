@@ -10,13 +10,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_api::internal::{ConsulHost, PortOwner};
-use hivemind_base::net::internal::is_redundant_fallback;
-use hivemind_base::net::{accepts_remote_clients, listen, listen_early};
+use hivemind_api::{ConsulHost, PortOwner};
+use hivemind_base::net::{accepts_remote_clients, is_redundant_fallback, listen, listen_early};
 use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_client::RoleApi;
 use hivemind_core::problem::ProblemKind;
-use hivemind_sections::internal::DnsHandle;
+use hivemind_sections::DnsHandle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::sleep;

@@ -13,10 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::Method;
-use hivemind_api::internal::{CONSUL_INDEX_PATH, ConsulSwitch};
-use hivemind_base::net::create_socket;
+use hivemind_api::{CONSUL_INDEX_PATH, ConsulSwitch};
 use hivemind_base::net::http::{HttpSender, request};
-use hivemind_base::net::internal::with_ipv4_fallback;
+use hivemind_base::net::{create_socket, with_ipv4_fallback};
 use hivemind_client::internal::Refused as _;
 use hivemind_client::{NodeSide as _, StreamName};
 use hivemind_core::problem::ProblemKind;

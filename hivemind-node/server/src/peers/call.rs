@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, Response, StatusCode, header};
+use hivemind_base::net::connector::{request_body, start_http};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::internal::try_open_tunnel;
 use hivemind_runtime::{NodeHandle, Tunnel};
 use hyper::body::Incoming;
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
@@ -85,10 +84,8 @@ pub(super) async fn exchange(
     tunnel: Tunnel,
     message: Request<Body>,
 ) -> Result<Response<Incoming>, CallError> {
-    let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel.stream)).await?;
-    // Not supervised: it ends with the response, which reports its errors.
-    tokio::spawn(connection);
-    Ok(sender.send_request(message).await?)
+    let (mut sender, _) = start_http(Box::new(tunnel.stream), None).await?;
+    Ok(sender.send_request(message.map(request_body)).await?)
 }
 
 pub(super) fn successful_body<B>(response: Response<B>) -> Result<B, CallError> {

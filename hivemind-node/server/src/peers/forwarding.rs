@@ -30,7 +30,6 @@ use hivemind_api::model::ApiErrorKind;
 use hivemind_client::EventSource;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
-use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::Tunnel;
 use hyper::body::Incoming;
@@ -225,7 +224,7 @@ impl Forwardable {
         let mut message = Request::new(Body::from(request.body.clone()));
         *message.method_mut() = self.method.clone();
         let view = request.app.handle.view().ok_or(CallError::NoView)?;
-        *message.uri_mut() = compatible_uri(&self.uri, &view);
+        *message.uri_mut() = self.uri.clone();
         *message.headers_mut() = without_hop_headers(request.headers.clone());
         message.headers_mut().extend(
             view.site()
@@ -260,24 +259,6 @@ fn no_voter(cause: impl Display) -> Response {
     ApiError::new(ApiErrorKind::NoQuorum, detail)
         .retry_after(1)
         .into_response()
-}
-
-/// Without the feature `hosts-2`, the parameter `down` has no effect, and an older member would
-/// refuse it.
-fn compatible_uri(uri: &Uri, view: &View) -> Uri {
-    if view.cluster_state.has_feature(HOSTS_2) {
-        return uri.clone();
-    }
-    let Some(query) = uri.query() else {
-        return uri.clone();
-    };
-    let kept: Vec<&str> = query
-        .split('&')
-        .filter(|parameter| !parameter.starts_with("down="))
-        .collect();
-    format!("{}?{}", uri.path(), kept.join("&"))
-        .parse()
-        .unwrap_or_else(|_| uri.clone())
 }
 
 /// Opens a tunnel to a responder. `None` if this node is one, or if a member has forwarded the

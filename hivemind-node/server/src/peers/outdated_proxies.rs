@@ -10,7 +10,7 @@ use hivemind_api::model::OutdatedProxy;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::ProxyHandle;
+use hivemind_sections::ProxyHandle;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;

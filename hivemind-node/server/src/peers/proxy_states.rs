@@ -8,7 +8,7 @@ use hivemind_api::model::{ProxyGuard, ProxyRouteState, ProxyRouteStates};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::{GuardState, ProxyHandle, RouteState};
+use hivemind_sections::{GuardState, ProxyHandle, RouteState};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -60,15 +60,9 @@ pub(crate) async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<Stri
 
 async fn ask(node: NodeHandle, proxy: MemberInfo) -> States {
     let response = timeout(TIMEOUT, get_from(&node, &proxy, STATES_PATH, MAX_BYTES)).await;
-    match response.unwrap_or(Err(CallError::Timeout(TIMEOUT))) {
-        Ok(states) => Ok(states),
-        Err(CallError::Status(StatusCode::NOT_FOUND)) => Err(
-            "its version cannot list routes, and responds with 503 to those with `include` or \
-             `redirect`; upgrade it"
-                .to_owned(),
-        ),
-        Err(error) => Err(format!("cannot ask its daemon: {error}")),
-    }
+    response
+        .unwrap_or(Err(CallError::Timeout(TIMEOUT)))
+        .map_err(|error| format!("cannot ask its daemon: {error}"))
 }
 
 pub(crate) fn own_states(node: &NodeHandle) -> ProxyRouteStates {

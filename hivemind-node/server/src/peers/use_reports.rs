@@ -10,7 +10,6 @@ use axum::body::Body;
 use axum::http::{Request, header};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
-use hivemind_core::wire::feature::CREDENTIALS_2;
 use hivemind_core::wire::member_info::MemberInfo;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep, timeout};
@@ -116,7 +115,7 @@ pub(crate) async fn save(app: &AppState) {
 /// Gets the uses of other hosts, if this node is not a voter. Returns whether it has them.
 pub(crate) async fn fetch(app: &AppState, view: &View) -> bool {
     if view.cluster_state.is_voter(view.node) {
-        return view.cluster_state.has_feature(CREDENTIALS_2);
+        return true;
     }
     let Ok(Some(uses)) = timeout(SHORT_TIMEOUT, report_to_one(app, view)).await else {
         return false;
@@ -131,7 +130,7 @@ pub(crate) async fn fetch(app: &AppState, view: &View) -> bool {
 
 async fn report_to_one(app: &AppState, view: &View) -> Option<Uses> {
     for voter in responders(Responder::Voter, view) {
-        if let Some(uses) = report(app, view, voter).await {
+        if let Some(uses) = report(app, voter).await {
             return Some(uses);
         }
     }
@@ -143,17 +142,13 @@ async fn report_to_all(app: &AppState, view: &View) -> bool {
     let mut is_complete = true;
     for voter in responders(Responder::Voter, view) {
         if voter.node != view.node {
-            is_complete &= report(app, view, voter).await.is_some();
+            is_complete &= report(app, voter).await.is_some();
         }
     }
     is_complete
 }
 
-async fn report(app: &AppState, view: &View, voter: &MemberInfo) -> Option<Uses> {
-    // An older voter does not have the route.
-    if !view.cluster_state.has_feature(CREDENTIALS_2) {
-        return None;
-    }
+async fn report(app: &AppState, voter: &MemberInfo) -> Option<Uses> {
     let body = serde_json::to_vec(&app.credential_uses.all()).ok()?;
     let send = async {
         let request = Request::post(PATH)

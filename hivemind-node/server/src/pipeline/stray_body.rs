@@ -3,7 +3,7 @@
 
 use axum::http::Uri;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_core::text_file;
+use hivemind_base::text_file;
 use serde_json::{Map, Value};
 
 use crate::api_error::ApiError;

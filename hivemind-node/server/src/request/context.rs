@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::Response;
-use hivemind_api::internal::decode_body;
+use hivemind_api::decode_body;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::Revision;
@@ -200,20 +200,6 @@ impl RequestContext {
 
     pub(crate) fn view(&self) -> Result<Arc<View>, ApiError> {
         self.app.view()
-    }
-
-    /// Refuses the request until the cluster has a feature.
-    pub(crate) fn require_feature(&self, feature: &str, what: &str) -> Result<(), ApiError> {
-        let detail = || {
-            format!(
-                "{what} needs the feature {feature}, which is not enabled yet; `hivemind features list` shows why"
-            )
-        };
-        self.view()?
-            .cluster_state
-            .has_feature(feature)
-            .then_some(())
-            .ok_or_else(|| ApiError::new(ApiErrorKind::Conflict, detail()))
     }
 
     /// The catalog for the site of the node that the client has asked.

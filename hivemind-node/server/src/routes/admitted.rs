@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use std::time::Duration;
+
 use axum::response::Response;
 use hivemind_api::model::{
-    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHostDetails, ApiErrorKind,
-    EvictedToken, MaybeEphemeral, MemberRef, MemberState, PermissionsBody, PermissionsResult,
-    SiteBody, SiteResult,
+    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, ApiErrorKind, EvictedToken,
+    MemberRef, MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::machine::Queries;
@@ -36,7 +37,7 @@ use crate::request::response;
 const MAX_OTHER_HOSTS: usize = 100;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<AdmittedHostDetails>(
+    Operation::read::<AdmittedHosts>(
         "/api/v1/admitted",
         "listAdmittedHosts",
         "All hosts that were admitted, members or not; only voters know them",
@@ -84,9 +85,13 @@ async fn admitted_hosts(request: &RequestContext, query: &ListQuery) -> Result<R
     let detail = |host: EnrolledKey| {
         let forget_after = ephemeral.get(&host.key).copied();
         let site = sites.get(&host.key).map(ToString::to_string);
-        MaybeEphemeral::new(admitted_host(host, request, &view), forget_after).with_site(site)
+        admitted_host(host, forget_after, site, request, &view)
     };
-    let body = AdmittedHostDetails::new(page.into_iter().map(detail).collect(), next);
+    let body = AdmittedHosts {
+        hosts: page.into_iter().map(detail).collect(),
+        complete: true,
+        next,
+    };
     request.respond(&view, &body)
 }
 
@@ -106,7 +111,13 @@ pub(super) async fn is_ephemeral(request: &RequestContext, view: &View, key: &Pu
     hosts.is_ok_and(|hosts| hosts.contains_key(key))
 }
 
-fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> AdmittedHost {
+fn admitted_host(
+    known: EnrolledKey,
+    forget_after: Option<Duration>,
+    site: Option<String>,
+    request: &RequestContext,
+    view: &View,
+) -> AdmittedHost {
     let EnrolledKey {
         key,
         info: enrolled,
@@ -138,6 +149,9 @@ fn admitted_host(known: EnrolledKey, request: &RequestContext, view: &View) -> A
         token: enrolled.token.map(|token| token.to_string()),
         member: member.is_some(),
         last_seen_ms,
+        ephemeral: forget_after.is_some(),
+        forget_after_s: forget_after.map(|time| time.as_secs()),
+        site,
     }
 }
 
@@ -379,9 +393,6 @@ async fn fix_site(request: &RequestContext) -> Result<Response, ApiError> {
         key: find_host(request, &view, &name).await?.key,
         site,
     };
-    view.cluster_state
-        .require_feature(command.required_feature())
-        .map_err(|refusal| refusal_error(request, &refusal))?;
     choose_site(request, &view, body.site, command).await
 }
 

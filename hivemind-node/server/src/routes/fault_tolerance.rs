@@ -94,12 +94,6 @@ impl Survey {
                         .iter()
                         .map(|(group, region)| (*group, region.name.to_string())),
                 );
-                names.extend(
-                    handle
-                        .query(unlisted_state_machines)
-                        .await
-                        .map_err(stopped)?,
-                );
                 return Ok(Survey {
                     view,
                     groups: result.groups,
@@ -440,14 +434,6 @@ impl Survey {
             ),
         })
     }
-}
-
-/// Until the feature `v0-1-3` is on, the cluster state lacks the state machines.
-fn unlisted_state_machines(machine: &Machine) -> Vec<(GroupId, String)> {
-    let unlisted = machine
-        .groups()
-        .filter(|status| status.group.is_state_machine() && !status.group.is_created_region());
-    unlisted.map(|status| (status.group, status.name)).collect()
 }
 
 /// Refuses to remove a member whose replica works, while stopped replicas leave its group without a

@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, Feature, FeatureResult, FeatureState, FeatureStates,
-};
+use hivemind_api::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, Features};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -27,7 +25,7 @@ const FEATURE: Parameter = Parameter::in_path(
 );
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<FeatureStates>(
+    Operation::read::<Features>(
         "/api/v1/features",
         "listFeatures",
         "The optional features and the members without them",
@@ -71,18 +69,16 @@ async fn features(request: &RequestContext) -> Result<Response, ApiError> {
             .and_then(Result::ok)
             .flatten();
         let remaining = progress.as_ref().and_then(|progress| progress.remaining);
-        features.push(FeatureState {
-            feature: Feature {
-                name: name.to_string(),
-                summary: feature::ALL
-                    .iter()
-                    .find(|(known, _)| *known == name.as_str())
-                    .map(|(_, summary)| (*summary).to_owned()),
-                enabled: view.cluster_state.features().contains(&name),
-                unsupported_by: members_without(&view, &name)
-                    .map(ToString::to_string)
-                    .collect(),
-            },
+        features.push(Feature {
+            name: name.to_string(),
+            summary: feature::ALL
+                .iter()
+                .find(|(known, _)| *known == name.as_str())
+                .map(|(_, summary)| (*summary).to_owned()),
+            enabled: view.cluster_state.features().contains(&name),
+            unsupported_by: members_without(&view, &name)
+                .map(ToString::to_string)
+                .collect(),
             held: view.cluster_state.is_held(&name),
             delayed_by: progress
                 .map(|progress| progress.lacking.iter().map(ToString::to_string).collect()),
@@ -91,7 +87,7 @@ async fn features(request: &RequestContext) -> Result<Response, ApiError> {
     }
     request.respond(
         &view,
-        &FeatureStates {
+        &Features {
             features,
             complete: view.cluster_state.is_full(),
         },

@@ -1,17 +1,18 @@
 //! Returns the history of a member or former member.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, LocatedHistory, MemberProblem};
+use hivemind_api::model::{ApiErrorKind, MemberHistory, MemberProblem};
 use hivemind_core::ids::NodeName;
+use hivemind_services::catalog::member_json;
 
-use super::members::{MEMBER_NAME, located_member};
+use super::members::MEMBER_NAME;
 use super::status::problems::cluster_problems;
 use crate::api_error::ApiError;
 use crate::conversions::member_ref;
 use crate::operation::{LOOKUP_PROBLEMS, Operation, Responder, Route};
 use crate::request::context::RequestContext;
 
-pub(super) const ROUTES: &[Route] = &[Operation::read::<LocatedHistory>(
+pub(super) const ROUTES: &[Route] = &[Operation::read::<MemberHistory>(
     "/api/v1/members/{name}/history",
     "getMemberHistory",
     "What happened to a member or former member",
@@ -54,17 +55,17 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
     let is_about = |problem: &MemberProblem| {
         problem.member == name || names_host(&problem.problem.message, name)
     };
-    let body = LocatedHistory {
+    let body = MemberHistory {
         name: name.to_owned(),
-        member: member.map(|member| located_member(&view, member)),
+        member: member.map(|member| member_json(&view, member)),
         observed_by: machine.name.to_string(),
         is_leader: machine.leader == Some(machine.node),
         leader: machine.leader.map(|leader| member_ref(&view, leader)),
         observed_since_ms: request.app.history.started().0,
         problems: problems
             .into_iter()
-            .map(|one| one.report)
             .filter(is_about)
+            .map(MemberProblem::without_diagnosis)
             .collect(),
         discarded: history.discarded,
         entries: history.entries,

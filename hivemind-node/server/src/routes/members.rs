@@ -4,14 +4,13 @@ use std::collections::BTreeMap;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, DownHost, DownHosts, FailedHost, Located, LocatedMembers, Member, Neighborhood,
-    Neighborhoods,
+    ApiErrorKind, FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods,
 };
 use hivemind_core::ids::NodeName;
-use hivemind_core::time::Timestamp;
+
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
-pub(super) use hivemind_services::catalog::located_member;
+use hivemind_services::catalog::member_json;
 
 use super::list_stream::{self, ItemKind};
 use super::lists::{ListQuery, page_of};
@@ -28,12 +27,8 @@ pub(super) const MEMBER_NAME: Parameter = Parameter::in_path(
     &[Rule::Pattern("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$")],
 );
 
-/// A host that failed before the feature `hosts-2` was enabled is listed for this time, in
-/// milliseconds.
-const FAILED_MS: u64 = 3 * 24 * 3_600_000;
-
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<LocatedMembers>(
+    Operation::read::<Members>(
         "/api/v1/members",
         "listMembers",
         "The members, sorted by name",
@@ -44,12 +39,12 @@ pub(super) const ROUTES: &[Route] = &[
     .handled(&WithQuery(|request, query| {
         Box::pin(members(request, query))
     })),
-    Operation::read::<Located<Member>>("/api/v1/members/{name}", "getMember", "One member")
+    Operation::read::<Member>("/api/v1/members/{name}", "getMember", "One member")
         .path_parameters(&[MEMBER_NAME])
         .problems(LOOKUP_PROBLEMS)
         .responder(Responder::KnowsMembers)
         .handled_by(|request| Box::pin(member(request))),
-    Operation::read::<DownHosts>(
+    Operation::read::<FailedHosts>(
         "/api/v1/failed",
         "listFailedHosts",
         "The hosts that have failed, and have neither returned nor been deleted",
@@ -69,7 +64,7 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
     if request.wants_stream() {
         let kind = ItemKind {
             name: "member",
-            items: |catalog| &catalog.located,
+            items: |catalog| &catalog.members,
             prefix: String::new(),
             is_complete: |view| view.cluster_state.is_full(),
         };
@@ -81,10 +76,10 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
         .collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));
     let (page, next) = page_of(members, query.after.as_deref(), query.limit);
-    let body = LocatedMembers {
+    let body = Members {
         members: page
             .into_iter()
-            .map(|member| located_member(&view, member))
+            .map(|member| member_json(&view, member))
             .collect(),
         total: view.cluster_state.active_member_count() as u64,
         complete: view.cluster_state.is_full(),
@@ -99,30 +94,23 @@ async fn member(request: &RequestContext) -> Result<Response, ApiError> {
     let member = view
         .member_by_name(&name)
         .ok_or_else(|| unknown_member(&view, &name))?;
-    request.respond(&view, &located_member(&view, member))
+    request.respond(&view, &member_json(&view, member))
 }
 
 async fn failed(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let earliest = Timestamp(request.app.handle.wall_time().0.saturating_sub(FAILED_MS));
-    let mut hosts = BTreeMap::new();
-    for failure in request.app.history.failed_hosts(earliest) {
-        hosts.extend(NodeName::new(&failure.name).map(|name| (name, DownHost::new(failure, None))));
-    }
+    let mut failed = Vec::new();
     for (name, absent) in view.cluster_state.absent_hosts() {
-        let failure = FailedHost {
-            name: name.to_string(),
-            failed_ms: absent.since.0,
-        };
-        hosts.insert(
-            name.clone(),
-            DownHost::new(failure, Some(located_member(&view, &absent.member))),
-        );
+        // A voter that is down stays in the list of members.
+        if view.member_by_name(name).is_none() {
+            failed.push(FailedHost {
+                name: name.to_string(),
+                failed_ms: absent.since.0,
+                member: Some(member_json(&view, &absent.member)),
+            });
+        }
     }
-    // A voter that is down stays in the list of members. Besides, the history can be behind the
-    // view.
-    hosts.retain(|name, _| view.member_by_name(name).is_none());
-    request.respond(&view, &hosts.into_values().collect::<DownHosts>())
+    request.respond(&view, &FailedHosts { failed })
 }
 
 /// The error for a member that this node does not know.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, ChangedTimeAway, TimeAway, TimeAwayList};
-use hivemind_core::cluster_state::ClusterState;
+
 use hivemind_core::wire::control_operation::ControlOperation;
 
 use super::changes::{commit, parse_site, view_for_dry_run};
@@ -46,9 +46,6 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let time = Duration::from_secs(body.away_s);
     let view = view_for_dry_run(request).await?;
     let state = &view.cluster_state;
-    for feature in ClusterState::TIME_AWAY_FEATURES {
-        request.require_feature(feature, "a time away")?;
-    }
     state
         .check_time_away(&site, time)
         .map_err(|reason| ApiError::new(ApiErrorKind::Conflict, reason))?;

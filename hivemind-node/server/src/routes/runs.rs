@@ -15,7 +15,6 @@ use hivemind_core::regions::{
 };
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::codec;
-use hivemind_core::wire::feature::{V0_1_3, V0_1_4, V0_1_5};
 use hivemind_core::wire::host_selector::{
     BUILT_IN_LABEL, DNS_ZONE_LABEL, HostSelector, VERSION_LABEL,
 };
@@ -52,7 +51,7 @@ const UPLOAD: Parameter = Parameter::in_path(
 );
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read_records::<model::DescribedHosts>(
+    Operation::read_records::<model::PossibleTargets>(
         "/api/v1/targets",
         "listTargets",
         "All admitted hosts, with their versions, labels and methods",
@@ -70,7 +69,7 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .batch_json::<model::SelectorBody>()
     .handled_by(|request| Box::pin(select(request))),
-    Operation::read_records::<model::DescribedRuns>(
+    Operation::read_records::<model::Runs>(
         "/api/v1/runs",
         "listRuns",
         "The runs, the newest first",
@@ -86,7 +85,7 @@ pub(super) const ROUTES: &[Route] = &[
     .parameters(&[])
     .batch_json::<model::RunBody>()
     .handled_by(|request| Box::pin(send(request))),
-    Operation::read_records::<model::DescribedRunDetail>(
+    Operation::read_records::<model::RunDetail>(
         "/api/v1/runs/{run}",
         "getRun",
         "A run with the states of its targets",
@@ -178,9 +177,10 @@ async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Respo
         )
     })?;
     let hosts = in_time(request, client.hosts(after)).await?;
-    let mut body = model::DescribedHosts::default();
-    body.hosts
-        .extend(hosts.into_iter().map(|host| described_host(request, host)));
+    let hosts = hosts.into_iter().map(|host| host_json(request, host));
+    let body = model::PossibleTargets {
+        hosts: hosts.collect(),
+    };
     request.respond(&view, &body)
 }
 
@@ -232,11 +232,11 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
         client.list(query.filter.clone(), after, query.limit as u32),
     )
     .await?;
-    let mut page = model::DescribedRuns::default();
+    let mut page = model::Runs::default();
     let mut untouched = BTreeMap::new();
     let unsuccessful = runs.iter().filter(|run| run.failed > 0);
     let ids: Vec<RunId> = unsuccessful.map(|run| run.id).collect();
-    if !ids.is_empty() && view.cluster_state.has_feature(V0_1_5) {
+    if !ids.is_empty() {
         let query = requests::UntouchedTargets { ids };
         for count in RegionAccess::new(request).read(query).await? {
             // Further targets may have ended between the two reads.
@@ -244,7 +244,7 @@ async fn list(request: &RequestContext, query: &RunsQuery) -> Result<Response, A
         }
     }
     for run in &runs {
-        let mut described = described_run(run);
+        let mut described = run_json(run);
         described.untouched = match run.failed {
             0 => Some(0),
             failed => untouched.get(&(run.id, failed)).copied(),
@@ -271,15 +271,6 @@ async fn send(request: &RequestContext) -> Result<Response, ApiError> {
         .map(|name| NodeName::new(name))
         .collect::<Result<_, _>>()
         .map_err(bad_body)?;
-    if let Some(rollout) = &run.request.spec.rollout {
-        request.require_feature(V0_1_3, "a rollout")?;
-        if rollout.replaces || rollout.reboots {
-            request.require_feature(V0_1_4, "a run with --replace or --reboot")?;
-        }
-    }
-    if run.request.spec.file.is_some() || run.request.spec.keeps_output {
-        request.require_feature(V0_1_3, "a run with a file or with kept output")?;
-    }
     let id = change(request, client.send(run, targets)).await?;
     request.respond(&view, &model::RunRef { id: id.to_string() })
 }
@@ -454,7 +445,7 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
         through,
         has_more,
     } = changes;
-    let mut detail = model::DescribedRunDetail::from(described_run(&summary));
+    let mut detail = model::RunDetail::from(run_json(&summary));
     detail.targets = targets
         .into_iter()
         .map(|(host, target, blocker)| target_json(&summary, &host, &target, blocker))
@@ -539,31 +530,22 @@ fn names_of(hosts: &[NodeName]) -> Vec<String> {
     hosts.iter().map(ToString::to_string).collect()
 }
 
-fn described_host(request: &RequestContext, host: KnownHost) -> model::DescribedHost {
-    let version = host
-        .description
-        .label_value(VERSION_LABEL)
-        .map(str::to_owned);
-    let dns_zone = host
-        .description
-        .label_value(DNS_ZONE_LABEL)
-        .map(str::to_owned);
-    let mut described = model::DescribedHost::from(host_json(host));
-    described.version = version;
-    described.dns_zone = dns_zone;
-    if !described.target.reachable {
-        described.last_contact_ms = request.app.history.lost_at(&described.target.name);
-    }
-    described
-}
-
 fn host_json(
+    request: &RequestContext,
     KnownHost {
         name,
         is_reachable,
         description,
     }: KnownHost,
 ) -> model::PossibleTarget {
+    let label = |name| description.label_value(name).map(str::to_owned);
+    let version = label(VERSION_LABEL);
+    let dns_zone = label(DNS_ZONE_LABEL);
+    let last_contact_ms = if is_reachable {
+        None
+    } else {
+        request.app.history.lost_at(name.as_str())
+    };
     let methods = description
         .methods
         .into_iter()
@@ -583,22 +565,10 @@ fn host_json(
             .filter(|label| !label.starts_with(BUILT_IN_LABEL))
             .collect(),
         methods: methods.collect(),
+        version,
+        dns_zone,
+        last_contact_ms,
     }
-}
-
-fn described_run(run: &RunSummary) -> model::DescribedRun {
-    let mut described = model::DescribedRun::from(run_json(run));
-    match &run.spec().rollout {
-        Some(rollout) if rollout.reboots => described.reboot = true,
-        Some(rollout) => {
-            described.rollout = Some(rollout.service.clone());
-            described.replace = rollout.replaces;
-        }
-        None => {}
-    }
-    described.file = run.spec().file.as_ref().map(file_json);
-    described.keeps_output = run.spec().keeps_output;
-    described
 }
 
 fn file_json(file: &RunFile) -> model::SentFile {
@@ -611,6 +581,7 @@ fn file_json(file: &RunFile) -> model::SentFile {
 
 fn run_json(run: &RunSummary) -> model::Run {
     let spec = run.spec();
+    let rollout = spec.rollout.as_ref().filter(|rollout| !rollout.reboots);
     model::Run {
         id: run.id.to_string(),
         author: run.author.to_string(),
@@ -636,6 +607,12 @@ fn run_json(run: &RunSummary) -> model::Run {
             .cancellation
             .as_ref()
             .map(|cancellation| cancellation.reason.clone()),
+        rollout: rollout.map(|rollout| rollout.service.clone()),
+        replace: rollout.is_some_and(|rollout| rollout.replaces),
+        reboot: spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots),
+        file: spec.file.as_ref().map(file_json),
+        keeps_output: spec.keeps_output,
+        untouched: None,
     }
 }
 

@@ -3,7 +3,6 @@
 use axum::response::Response;
 use hivemind_api::model::{ActionOutcome, ApiErrorKind, ChangedTiming, ClusterTiming, TimingBody};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::TIMING;
 use hivemind_core::wire::timing::Timing;
 
 use super::changes::{commit, view_for_dry_run};
@@ -45,7 +44,6 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let body: TimingBody = request.body()?;
     // The times that the request leaves out must be the latest ones.
     let view = view_for_dry_run(request).await?;
-    request.require_feature(TIMING, "setting the times")?;
     let timing = body.applied_to(current(request).await?);
     timing
         .check()

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride,
-    VoterReport, Voters, WithProgress,
+    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters,
 };
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
@@ -28,7 +27,7 @@ use crate::request::context::RequestContext;
 const NEW_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<WithProgress<VoterReport>>(
+    Operation::read::<Voters>(
         "/api/v1/voters",
         "listVoters",
         "The voters, the leader, and which failures each Raft group survives",
@@ -85,21 +84,16 @@ async fn voters(request: &RequestContext) -> Result<Response, ApiError> {
                 command::VoterOverride::Never => VoterOverride::Never,
             }),
     });
-    let list = Voters {
+    let shown = Voters {
         voters: voters.collect(),
         leader: machine.leader.map(|leader| member_ref(view, leader)),
         term: machine.term,
+        groups: survey.groups(),
+        progress: survey.progress(),
+        placements: survey.placements(),
+        comparisons: survey.comparisons(),
+        state_machines: survey.state_machines(),
     };
-    let mut shown = WithProgress::new(
-        VoterReport {
-            list,
-            groups: survey.groups(),
-        },
-        survey.progress(),
-        survey.placements(),
-    );
-    shown.comparisons = survey.comparisons();
-    shown.state_machines = survey.state_machines();
     request.respond(view, &shown)
 }
 

@@ -18,8 +18,8 @@ use std::time::Duration;
 
 use axum::http::HeaderMap;
 use hivemind_api::Anonymous;
-use hivemind_api::internal::{ConsulHost, ConsulSwitch};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_api::{ConsulHost, ConsulSwitch};
 use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::ClientError;
 use hivemind_core::regions::StreamName;

@@ -3,7 +3,7 @@
 use std::sync::{Arc, PoisonError, Weak};
 
 use axum::body::Bytes;
-use hivemind_api::model::{self, KeyPage, Permitted};
+use hivemind_api::model::{self, KeyPage};
 use hivemind_client::internal::{Query, Requests as _, wire};
 use hivemind_client::{ClientError, Consistency, ReadKey, Records, RegionClient, SharedReads};
 use hivemind_core::regions::{ReadStart, Record};
@@ -91,7 +91,7 @@ struct EncodedPage {
     /// No other record can get one of these addresses while they are here.
     records: Vec<Weak<Record>>,
     /// The page without its records.
-    envelope: Permitted<KeyPage>,
+    envelope: KeyPage,
     json: Bytes,
 }
 
@@ -104,7 +104,7 @@ impl LastKeyPage {
     /// The JSON of `envelope` with these records.
     pub(crate) fn encode(
         &self,
-        envelope: Permitted<KeyPage>,
+        envelope: KeyPage,
         records: &[Arc<Record>],
         convert: fn(&Record) -> model::Record,
     ) -> Bytes {
@@ -120,7 +120,7 @@ impl LastKeyPage {
             return last.json.clone();
         }
         let mut page = envelope.clone();
-        page.answer.records = records.iter().map(|record| convert(record)).collect();
+        page.records = records.iter().map(|record| convert(record)).collect();
         let json = json_body(&page);
         if json.len() > SMALL_RESPONSE {
             *last() = Some(EncodedPage {

@@ -4,7 +4,7 @@
 //! functions that get the table write their results to the store and to that cache.
 
 use hivemind_client::ClientError;
-use hivemind_sections::internal::PrivateKey;
+use hivemind_sections::PrivateKey;
 use instant_acme::Account;
 
 use crate::acme::connection::CaConnection;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hivemind_api::model::{AcmeEnableBody, AcmeStatus};
 use hivemind_client::internal::Refused as _;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::why_not_ordered;
+use hivemind_sections::why_not_ordered;
 use hivemind_types::view::View;
 use hivemind_types::wire::feature::V0_2_0;
 use instant_acme::LetsEncrypt;
@@ -31,7 +31,7 @@ const LETS_ENCRYPT_TERMS: &str = "https://letsencrypt.org/repository/";
 /// How long `enable` waits for the directory of another CA.
 const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// One request of an operator, on a voter. The cluster must have the feature `v0-1-5`.
+/// One request of an operator, on a voter.
 pub struct Administration {
     store: Store,
     table: Table,

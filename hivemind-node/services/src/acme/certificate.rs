@@ -1,6 +1,6 @@
 //! Creates the key and the request for a certificate, and checks what the CA returns.
 
-use hivemind_sections::internal::{IssuedCertificate, PrivateKey};
+use hivemind_sections::{IssuedCertificate, PrivateKey};
 use instant_acme::CertificateIdentifier;
 use rcgen::{CertificateParams, DistinguishedName, KeyPair, PublicKeyData as _};
 use rustls::pki_types::CertificateDer;

@@ -6,7 +6,6 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 use hivemind_base::net::connect_to;
 use hivemind_base::net::http::{HttpSender, SendError};
-use hivemind_base::net::internal::{read_body, sender_trusting};
 use hivemind_client::BoxFuture;
 use hivemind_sections::Url;
 use http::header::{HOST, RETRY_AFTER, USER_AGENT};
@@ -35,7 +34,7 @@ impl CaConnection {
     /// The error says why `directory_ca` is not usable.
     pub(crate) fn new(ca: &Ca) -> io::Result<Self> {
         match &ca.directory_ca {
-            Some(pem) => sender_trusting(pem).map(CaConnection),
+            Some(pem) => HttpSender::trusting(pem).map(CaConnection),
             None => Ok(CaConnection(HttpSender::default())),
         }
     }
@@ -116,7 +115,7 @@ impl CaConnection {
         let mut response = Response::new(Bytes::new());
         *response.status_mut() = answer.status;
         *response.headers_mut() = answer.headers.clone();
-        let body = read_body(answer, MAX_RESPONSE).await;
+        let body = answer.read_body(MAX_RESPONSE).await;
         *response.body_mut() = body.map_err(|error| unreachable(&error))?.into();
         Ok(response)
     }

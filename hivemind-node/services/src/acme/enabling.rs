@@ -7,8 +7,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use hivemind_api::model::AcmeEnableBody;
-use hivemind_sections::internal::is_known_staging_ca;
-use hivemind_sections::{Url, dns_names};
+use hivemind_sections::{Url, dns_names, is_known_staging_ca};
 use instant_acme::LetsEncrypt;
 
 use crate::acme::administration_error::AdministrationError::{self, Invalid, Refused};
@@ -217,7 +216,7 @@ fn only_certificates(pem: &str) -> String {
 mod tests {
     use std::sync::Arc;
 
-    use hivemind_sections::internal::{IssuedCertificate, PrivateKey};
+    use hivemind_sections::{IssuedCertificate, PrivateKey};
     use serde_json::{Value, json};
 
     use super::*;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_client::ClientError;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::{
+use hivemind_sections::{
     AutomaticCertificate, AutomaticCertificates, CertificateDemand, IssuedCertificate, ProxyHandle,
     why_not_ordered,
 };

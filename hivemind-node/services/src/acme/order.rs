@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use hivemind_client::ClientError;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::PrivateKey;
+use hivemind_sections::PrivateKey;
 use instant_acme::{
     Account, AuthorizationStatus, ChallengeStatus, ChallengeType, Identifier, NewOrder, Order,
     OrderStatus, Problem, RetryPolicy,

@@ -11,7 +11,7 @@ use std::time::Duration;
 use hivemind_client::internal::Refused as _;
 use hivemind_client::{ClientError, Revision};
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::why_not_ordered;
+use hivemind_sections::why_not_ordered;
 use hivemind_types::ids::NodeName;
 use hivemind_types::view::View;
 use tokio::sync::watch;

@@ -9,7 +9,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use hivemind_base::net::http::{HttpSender, Method, StatusCode, header, request};
-use hivemind_base::net::internal::read_body;
 use hivemind_base::net::{connect, lookup};
 use hivemind_sections::Url;
 use tokio::net::TcpStream;
@@ -157,7 +156,8 @@ impl Challenge {
                 _ => location,
             }));
         }
-        let body = read_body(response, MAX_BODY).await.map_err(silent)?;
+        let body = response.read_body(MAX_BODY).await;
+        let body = body.map_err(|error| silent(std::io::Error::other(error)))?;
         if status == StatusCode::OK && body.trim_ascii_end() == self.response.as_bytes() {
             return Ok(None);
         }

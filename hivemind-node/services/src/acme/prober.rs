@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use hivemind_client::ClientError;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::why_not_ordered;
+use hivemind_sections::why_not_ordered;
 use hivemind_types::wire::feature::V0_2_0;
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;

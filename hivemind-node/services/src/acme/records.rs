@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hivemind_api::rfc3339;
-use hivemind_sections::internal::{CertificateDemand, IssuedCertificate, PrivateKey};
+use hivemind_sections::{CertificateDemand, IssuedCertificate, PrivateKey};
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 

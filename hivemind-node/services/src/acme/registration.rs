@@ -4,7 +4,7 @@
 //! account without one. So this module signs that one request.
 
 use data_encoding::{BASE64, BASE64URL_NOPAD};
-use hivemind_sections::internal::PrivateKey;
+use hivemind_sections::PrivateKey;
 use http::header::{CONTENT_TYPE, LOCATION};
 use http::{HeaderMap, Request};
 use instant_acme::Problem;

@@ -5,7 +5,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use hivemind_sections::internal::{IssuedCertificate, PrivateKey};
+use hivemind_sections::{IssuedCertificate, PrivateKey};
 
 use crate::acme::fault::{Fault, FaultKind};
 use crate::acme::records::{

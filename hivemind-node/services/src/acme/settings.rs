@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::internal::is_known_staging_ca;
+use hivemind_sections::is_known_staging_ca;
 use serde::{Deserialize, Serialize};
 
 use crate::acme::records::NameRecord;

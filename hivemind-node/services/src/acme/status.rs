@@ -1,7 +1,7 @@
 //! Describes the table for `hivemind acme`, without any key.
 
 use hivemind_api::model::{AcmeName, AcmeStatus};
-use hivemind_sections::internal::why_not_ordered;
+use hivemind_sections::why_not_ordered;
 use hivemind_types::view::View;
 
 use crate::acme::proxies::is_proxy;

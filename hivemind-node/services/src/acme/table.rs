@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use hivemind_client::{Record, Revision};
-use hivemind_sections::internal::PrivateKey;
+use hivemind_sections::PrivateKey;
 use imbl::OrdMap;
 use ring::digest::{SHA256, digest};
 use serde::de::DeserializeOwned;

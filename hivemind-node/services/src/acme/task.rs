@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use hivemind_base::supervisor::{TaskOwner as _, TaskTracker};
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::ProxyHandle;
-use hivemind_types::wire::feature::V0_1_5;
+use hivemind_sections::ProxyHandle;
 use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
@@ -57,7 +56,7 @@ async fn run(node: &NodeHandle) {
 async fn run_on_proxy(node: &NodeHandle) -> Infallible {
     node.wait_for_view(|view| {
         let own = view.member(view.node);
-        own.is_some_and(|own| own.performs("nginx")) && view.cluster_state.has_feature(V0_1_5)
+        own.is_some_and(|own| own.performs("nginx"))
     })
     .await;
     let role = loop {

@@ -42,7 +42,7 @@ impl ServiceHealth {
 
 /// Whether only its checks make an instance look healthy.
 fn is_without_listener(listed: &ListedInstance) -> bool {
-    listed.lost_listener && listed.detail.instance.status != ServiceStatus::Failing
+    listed.lost_listener && listed.status != ServiceStatus::Failing
 }
 
 /// The health of all services, which follows the changes of single instances. Cheap to clone.
@@ -64,11 +64,11 @@ impl HealthIndex {
         let mut health = self.services.remove(service).unwrap_or_default();
         self.unhealthy.remove(service);
         if let Some(listed) = old {
-            *health.count_of(listed.detail.instance.status) -= 1;
+            *health.count_of(listed.status) -= 1;
             health.without_listener -= u64::from(is_without_listener(listed));
         }
         if let Some(listed) = new {
-            *health.count_of(listed.detail.instance.status) += 1;
+            *health.count_of(listed.status) += 1;
             health.without_listener += u64::from(is_without_listener(listed));
         }
         if health == ServiceHealth::default() {

@@ -5,17 +5,13 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hivemind_api::model::{
-    self, InstanceDetail, InstanceIdentity, ListedInstance, MemberState, ReportBody,
-    ServiceInstance, ServiceStatus,
-};
+use hivemind_api::model::{self, ListedInstance, MemberState, ReportBody, ServiceStatus};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
-use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
 };
-use hivemind_sections::internal::{HealthRank, PortProbes, SilentHost};
+use hivemind_sections::{HealthRank, HealthStatus, PortProbes, SilentHost};
 
 use super::members::{labels_of, state};
 use super::run_drains::{Drainer, draining_run};
@@ -94,7 +90,7 @@ pub(super) fn of_down_host(
             .absent_by_id()
             .get(&node)
             .map(|absent| absent.since.0);
-        Arc::make_mut(&mut listed.detail).reason = listed.reason();
+        listed.reason = listed.reason();
         (key, Arc::new(listed))
     };
     host.instances().map(convert).collect()
@@ -131,28 +127,9 @@ fn candidate(
         }
         state => state,
     };
-    let instance = ServiceInstance {
-        name: entry.label(),
-        host: host.shown_name(),
-        member_id: (!node.is_outside()).then(|| node.to_string()),
-        port: entry.port,
-        address: found
-            .addresses
-            .first()
-            .map(|address| SocketAddr::new(*address, entry.port)),
-        tags: entry.label_tags(),
-        addresses: found.addresses,
-        state,
-        status,
-        output,
-        weight: entry.valid_weight(),
-        served: false,
-        registered: entry
-            .registration
-            .clone()
-            .map(|Registration { entry, author }| model::Registration { entry, author }),
-    };
-    let mut key = format!("{}/{}/{:05}", instance.name, instance.host, instance.port);
+    let name = entry.label();
+    let host_label = host.shown_name();
+    let mut key = format!("{name}/{host_label}/{:05}", entry.port);
     if let Some(id) = &entry.id {
         // The key is part of a cursor, which is short.
         key += &format!(
@@ -165,38 +142,56 @@ fn candidate(
         .checks_of(entry)
         .map(|(id, check)| (id.clone(), ReportBody::from(&check.health)))
         .collect();
-    let identity = InstanceIdentity {
-        id: found.id,
-        all_tags: entry.tags.clone(),
-        meta: entry.meta.clone(),
-        checks,
-    };
-    let mut listed = ListedInstance::from(InstanceDetail {
-        instance,
-        reason: None,
-        identity: Some(identity),
-    });
-    listed.written_name = (entry.name != listed.detail.instance.name).then(|| entry.name.clone());
-    listed.host_name = found.host_name.map(str::to_owned);
-    listed.worker = entry.is_worker;
-    listed.site.clone_from(&host.placement.site);
-    if !matches!(
+    let shows_health = !matches!(
         status,
         ServiceStatus::Maintenance | ServiceStatus::Draining | ServiceStatus::Unknown
-    ) {
-        listed.awaits_check = host.services.awaits_check(entry);
-        listed.flapping = host.services.is_flapping(entry);
-        listed.lost_listener = entry.lost_listener;
-    }
+    );
     let member = view.cluster_state.host(node);
     let run = draining_run(
         member.and_then(|member| Drainer::of_host(member)),
         Drainer::of_entry(&host.services, entry),
     );
-    listed.drained_by_run = run.map(|run| run.to_string());
-    listed.labels = labels_of(host);
-    listed.distance = Some(host.placement.distance.rank()).filter(|rank| *rank > 0);
-    listed.withheld_addresses = found.withheld_addresses;
+    let listed = ListedInstance {
+        written_name: (entry.name != name).then(|| entry.name.clone()),
+        name,
+        host: host_label,
+        member_id: (!node.is_outside()).then(|| node.to_string()),
+        port: entry.port,
+        address: found
+            .addresses
+            .first()
+            .map(|address| SocketAddr::new(*address, entry.port)),
+        tags: entry.label_tags(),
+        addresses: found.addresses,
+        state,
+        status,
+        output,
+        weight: entry.valid_weight(),
+        registered: entry
+            .registration
+            .clone()
+            .map(|Registration { entry, author }| model::Registration { entry, author }),
+        id: found.id,
+        all_tags: entry.tags.clone(),
+        meta: entry.meta.clone(),
+        checks,
+        host_name: found.host_name.map(str::to_owned),
+        awaits_check: shows_health && host.services.awaits_check(entry),
+        flapping: shows_health && host.services.is_flapping(entry),
+        lost_listener: shows_health && entry.lost_listener,
+        worker: entry.is_worker,
+        drained_by_run: run.map(|run| run.to_string()),
+        down_since_ms: None,
+        site: host.placement.site.clone(),
+        distance: Some(host.placement.distance.rank()).filter(|rank| *rank > 0),
+        withheld_addresses: found.withheld_addresses,
+        labels: labels_of(host),
+        // These depend on the other instances of the service.
+        served: false,
+        only_in_dns: false,
+        kept: false,
+        reason: None,
+    };
     Candidate { key, rank, listed }
 }
 

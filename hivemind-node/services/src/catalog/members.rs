@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{self, Located, Member, MemberState};
+use hivemind_api::model::{self, Member, MemberState};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
@@ -33,28 +33,6 @@ pub fn state(view: &View, node: NodeId) -> MemberState {
     }
 }
 
-/// Like [`member_json`], with the site and the labels. A member is not partitioned for the hosts of
-/// its own site.
-pub fn located_member(view: &View, member: &MemberInfo) -> Located<Member> {
-    located(view, member, CatalogHost::of(view, member.node).as_ref())
-}
-
-/// Like [`located_member`], for a caller that has decoded the host already.
-pub(super) fn located(
-    view: &View,
-    member: &MemberInfo,
-    host: Option<&CatalogHost>,
-) -> Located<Member> {
-    let is_cut_off = view.cluster_state.is_cut_off(member.node) && view.has_failed(member.node);
-    let labels = host.map(labels_of).or_else(|| {
-        CatalogHost::last_known(view, member.node)
-            .as_ref()
-            .map(labels_of)
-    });
-    Located::new(member_json(view, member), member.site(), is_cut_off)
-        .with_labels(labels.unwrap_or_default())
-}
-
 /// The labels that a member publishes, or the metadata of a host outside the cluster.
 pub(super) fn labels_of(host: &CatalogHost) -> BTreeMap<String, String> {
     host.outside_node
@@ -64,6 +42,16 @@ pub(super) fn labels_of(host: &CatalogHost) -> BTreeMap<String, String> {
 
 /// Converts a member to the type of the API.
 pub fn member_json(view: &View, member: &MemberInfo) -> Member {
+    with_host(view, member, CatalogHost::of(view, member.node).as_ref())
+}
+
+/// Like [`member_json`], for a caller that has decoded the host already.
+pub(super) fn with_host(view: &View, member: &MemberInfo, host: Option<&CatalogHost>) -> Member {
+    let labels = host.map(labels_of).or_else(|| {
+        CatalogHost::last_known(view, member.node)
+            .as_ref()
+            .map(labels_of)
+    });
     Member {
         id: member.node.to_string(),
         name: member.name.to_string(),
@@ -96,5 +84,9 @@ pub fn member_json(view: &View, member: &MemberInfo) -> Member {
             .neighborhood_of(member.node)
             .map(|(id, _)| id.0),
         joined_index: member.joined.0,
+        site: member.site().map(str::to_owned),
+        // A member is not partitioned for the hosts of its own site.
+        cut_off: view.cluster_state.is_cut_off(member.node) && view.has_failed(member.node),
+        labels: labels.unwrap_or_default(),
     }
 }

@@ -12,19 +12,19 @@ mod tallies;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
-use hivemind_api::model::{InstanceDetail, ListedInstance, Located, Member};
+use hivemind_api::model::{ListedInstance, Member};
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::catalog::{CatalogHost, Viewpoint};
-use hivemind_sections::internal::{HealthRank, PortProbes, Tally};
+use hivemind_sections::{HealthRank, PortProbes, Tally};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use self::health::HealthIndex;
 pub use self::health::ServiceHealth;
-pub use self::members::{located_member, member_json, state, voting_status};
+pub use self::members::{member_json, state, voting_status};
 use self::tallies::Tallies;
 
 /// The lists of one view. Cheap to clone.
@@ -34,16 +34,11 @@ pub struct Catalog {
     pub view: Arc<View>,
     /// The members, by name.
     pub members: OrdMap<String, Arc<Member>>,
-    /// The same, with their sites.
-    pub located: OrdMap<String, Arc<Located<Arc<Member>>>>,
     /// The instances, by a key that begins with `SERVICE/HOST/`.
     pub listed: OrdMap<String, Arc<ListedInstance>>,
     /// The same, with the last instances of the hosts that are down. People and monitoring read
     /// this list.
     pub with_down: OrdMap<String, Arc<ListedInstance>>,
-    /// The part of each instance that 0.1.1 has released, by the same key. It shares its memory
-    /// with `listed`.
-    pub instances: OrdMap<String, Arc<InstanceDetail>>,
     /// By the same key. A kept instance of a host that is down is here even while it is not served,
     /// and so not listed.
     ranks: OrdMap<String, instances::Rank>,
@@ -189,10 +184,8 @@ impl Catalog {
         let catalog = Catalog {
             view,
             members: OrdMap::new(),
-            located: OrdMap::new(),
             listed: OrdMap::new(),
             with_down: OrdMap::new(),
-            instances: OrdMap::new(),
             ranks: OrdMap::new(),
             tallies: OrdMap::new(),
             health: HealthIndex::default(),
@@ -248,7 +241,6 @@ impl Catalog {
         for &node in nodes {
             if let Some(member) = former_view.member(node) {
                 self.members.remove(member.name.as_str());
-                self.located.remove(member.name.as_str());
             }
             let Some(keys) = self.keys.remove(&node) else {
                 continue;
@@ -259,7 +251,7 @@ impl Catalog {
             for key in &keys.ranked {
                 self.listed.remove(key);
                 self.with_down.remove(key);
-                self.instances.remove(key);
+
                 self.ranks.remove(key);
             }
         }
@@ -272,19 +264,8 @@ impl Catalog {
         for &node in nodes {
             let host = CatalogHost::seen_from(viewpoint, node);
             if let Some(member) = self.view.member(node) {
-                let Located {
-                    item,
-                    cut_off,
-                    labels,
-                    ..
-                } = members::located(&self.view, member, host.as_ref());
-                let item = Arc::new(item);
-                self.members
-                    .insert(member.name.to_string(), Arc::clone(&item));
-                self.located.insert(
-                    member.name.to_string(),
-                    Arc::new(Located::new(item, member.site(), cut_off).with_labels(labels)),
-                );
+                let listed = members::with_host(&self.view, member, host.as_ref());
+                self.members.insert(listed.name.clone(), Arc::new(listed));
             }
             let mut keys = HostKeys::default();
             for (key, listed) in instances::of_down_host(viewpoint, node) {
@@ -352,8 +333,8 @@ impl Catalog {
         let is_served = tallies.is_served(rank);
         listed.only_in_dns = tallies.is_only_in_dns(rank);
         listed.kept = is_served && rank.is_kept && rank.health.is_some_and(HealthRank::passes);
-        Arc::make_mut(&mut listed.detail).instance.served = is_served;
-        Arc::make_mut(&mut listed.detail).reason = listed.reason();
+        listed.served = is_served;
+        listed.reason = listed.reason();
         let listed = Arc::new(listed);
         // A voter that is down stays a member, so both lists have its entries of the registry.
         if rank.is_kept
@@ -365,11 +346,8 @@ impl Catalog {
             self.with_down.insert(key.clone(), Arc::clone(&listed));
         }
         if is_served || listed.down_since_ms.is_none() {
-            self.instances
-                .insert(key.clone(), Arc::clone(&listed.detail));
             self.listed.insert(key, listed);
         } else {
-            self.instances.remove(&key);
             self.listed.remove(&key);
         }
     }
@@ -397,14 +375,13 @@ impl Catalog {
         let mut tags_by_service = BTreeMap::<&str, BTreeSet<&String>>::new();
         let mut services = BTreeSet::new();
         for listed in silent.filter_map(|key| self.with_down.get(key)) {
-            let instance = &listed.detail.instance;
-            if instance.served {
-                services.insert(instance.name.as_str());
+            if listed.served {
+                services.insert(listed.name.as_str());
             } else {
                 tags_by_service
-                    .entry(&instance.name)
+                    .entry(&listed.name)
                     .or_default()
-                    .extend(&instance.tags);
+                    .extend(&listed.tags);
             }
         }
         tags_by_service.retain(|service, tags| {
@@ -420,7 +397,7 @@ impl Catalog {
         self.ranks
             .range(keys_of(service))
             .filter(|(_, rank)| rank.health == Some(HealthRank::Silent))
-            .filter_map(|(key, _)| Some(self.with_down.get(key)?.detail.instance.host.as_str()))
+            .filter_map(|(key, _)| Some(self.with_down.get(key)?.host.as_str()))
             .collect()
     }
 
@@ -428,7 +405,7 @@ impl Catalog {
         let tagged = self
             .with_down
             .range(keys_of(service))
-            .filter(|(_, listed)| listed.detail.instance.tags.contains(tag));
+            .filter(|(_, listed)| listed.tags.contains(tag));
         tagged
             .filter_map(|(key, _)| self.ranks.get(key)?.health)
             .collect()

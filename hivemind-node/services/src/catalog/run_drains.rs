@@ -1,7 +1,7 @@
 //! Tells the drains of rollouts and reboots from those of operators.
 //!
-//! Version 0.1.4 publishes the id of such a run only in the reason of the drain, so these texts are
-//! a released format.
+//! The formats of a member and of a published service have the id of such a run only in the reason
+//! of the drain. So these texts never change, and only this module decodes them.
 
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::run::RunId;

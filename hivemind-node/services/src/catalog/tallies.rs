@@ -1,6 +1,6 @@
 //! Counts the instances of a service by their health ranks, for each kind of reader.
 
-use hivemind_sections::internal::Tally;
+use hivemind_sections::Tally;
 
 use super::instances::Rank;
 

@@ -4,9 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use hivemind_api::model::{
-    Event, FailedHost, FormerHost, HistoryEntry, LeaveReason, Located, MemberRef,
-};
+use hivemind_api::model::{Event, FormerHost, HistoryEntry, LeaveReason, MemberRef};
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;
@@ -45,7 +43,7 @@ struct MemberOccurrences {
 #[non_exhaustive]
 pub struct MemberEntries {
     /// The latest entries, oldest first.
-    pub entries: Vec<Located<HistoryEntry>>,
+    pub entries: Vec<HistoryEntry>,
     /// The number of earlier entries that the node has discarded.
     pub discarded: u64,
 }
@@ -99,14 +97,6 @@ impl MemberIndex {
 
     pub(super) fn former_hosts(&self) -> Vec<FormerHost> {
         self.former.values().cloned().collect()
-    }
-
-    pub(super) fn failed_hosts(&self, since: Timestamp) -> Vec<FailedHost> {
-        self.members
-            .values()
-            .filter_map(MemberOccurrences::failure)
-            .filter(|host| host.failed_ms > since.0)
-            .collect()
     }
 
     pub(super) fn lost_at(&self, name: &str) -> Option<u64> {
@@ -185,30 +175,6 @@ impl MemberOccurrences {
             .filter_map(|occurrence| occurrence.member())
             .any(|member| member.id == id)
     }
-
-    /// `None` unless the last membership has ended by a failure.
-    fn failure(&self) -> Option<FailedHost> {
-        for occurrence in self.latest.iter().rev() {
-            let Fact::Committed { event, .. } = &occurrence.fact else {
-                continue;
-            };
-            match event {
-                Event::Left {
-                    member,
-                    reason: LeaveReason::Failed,
-                    ..
-                } => {
-                    return Some(FailedHost {
-                        name: member.name.clone()?,
-                        failed_ms: occurrence.time_ms()?,
-                    });
-                }
-                Event::Left { .. } | Event::Joined { .. } => return None,
-                _ => {}
-            }
-        }
-        None
-    }
 }
 
 fn remove_oldest<T>(by_name: &mut BTreeMap<String, T>, time_of: fn(&T) -> u64) {
@@ -276,7 +242,7 @@ mod tests {
         for (index, node, name) in [(1, "1.2", None), (2, "1.3", Some("web1")), (2, "1.4", None)] {
             store.add(&at(7, restarted(index, member(node, name))));
         }
-        assert_eq!(store.find("1.2").unwrap().entries[0].item.at_ms, Some(7));
+        assert_eq!(store.find("1.2").unwrap().entries[0].at_ms, Some(7));
         assert!(store.find("1.3").is_some() && store.find("1.4").is_none());
     }
 }

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{
-    Event, FormerHost, HistoryEntry, HistoryEntryKind, InstanceDetail, Located, LoggedEvent,
-    MemberRef,
+    Event, FormerHost, HistoryEntry, HistoryEntryKind, ListedInstance, LoggedEvent, MemberRef,
 };
 use hivemind_core::internal::Diagnosis;
 use hivemind_core::time::Timestamp;
@@ -45,14 +44,14 @@ pub(super) enum Fact {
         term: u64,
     },
     InstanceChanged {
-        old: Option<Arc<InstanceDetail>>,
-        new: Option<Arc<InstanceDetail>>,
+        old: Option<Arc<ListedInstance>>,
+        new: Option<Arc<ListedInstance>>,
     },
     Problem(ProblemChange, Box<Diagnosis>),
     Requested(AdminRequest),
 }
 
-/// What the released form of an event does not say about its member.
+/// What the JSON of an event does not say about its member.
 #[derive(Debug, Default)]
 pub(super) struct Whereabouts {
     pub(super) site: Option<String>,
@@ -127,7 +126,7 @@ impl Occurrence {
     }
 
     /// Its form in the history of a member.
-    pub(super) fn to_member_entry(&self) -> Option<Located<HistoryEntry>> {
+    pub(super) fn to_member_entry(&self) -> Option<HistoryEntry> {
         let kind = match &self.fact {
             Fact::Committed {
                 position, event, ..
@@ -142,18 +141,18 @@ impl Occurrence {
             },
             _ => return None,
         };
-        let entry = HistoryEntry {
+        let (site, cut_off) = match &self.fact {
+            Fact::Committed { whereabouts, .. } => {
+                (whereabouts.site.clone(), whereabouts.is_cut_off)
+            }
+            _ => (None, false),
+        };
+        Some(HistoryEntry {
             at_ms: self.time_ms(),
             kind,
-        };
-        let Fact::Committed { whereabouts, .. } = &self.fact else {
-            return Some(Located::new(entry, None, false));
-        };
-        Some(Located::new(
-            entry,
-            whereabouts.site.as_deref(),
-            whereabouts.is_cut_off,
-        ))
+            site,
+            cut_off,
+        })
     }
 }
 

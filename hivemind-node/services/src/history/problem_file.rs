@@ -5,7 +5,7 @@ use std::io;
 
 use hivemind_core::internal::Diagnosis;
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::{DiskUse, data_folder, disk_budget};
+use hivemind_runtime::internal::{DiskUse, };
 use tokio::task::spawn_blocking;
 
 use crate::cache_file;
@@ -15,16 +15,16 @@ const FILE: &str = "timeline-problems-1";
 
 /// Empty if the file is missing or damaged. The problems that still last then begin again.
 pub(crate) async fn load(node: &NodeHandle) -> Vec<Diagnosis> {
-    let folder = data_folder(node);
+    let folder = node.data_folder();
     let read = spawn_blocking(move || cache_file::read_json::<Vec<Diagnosis>>(&folder?.join(FILE)));
     read.await.ok().flatten().unwrap_or_default()
 }
 
 pub(super) async fn save(node: &NodeHandle, problems: Vec<Diagnosis>) -> io::Result<()> {
-    let Some(folder) = data_folder(node) else {
+    let Some(folder) = node.data_folder() else {
         return Ok(());
     };
-    let budget = disk_budget(node);
+    let budget = node.disk_budget();
     let write = move || -> io::Result<()> {
         let bytes = serde_json::to_vec(&problems)?;
         budget.check_growth(DiskUse::Timeline, 0, bytes.len() as u64)?;

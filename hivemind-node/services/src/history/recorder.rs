@@ -7,7 +7,6 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::disk_budget;
 use hivemind_sections::limits::MAX_INSTANCES;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -90,12 +89,8 @@ async fn follow_instances(mut node: NodeHandle, catalog: &SharedCatalog, history
         };
         let now = node.wall_time();
         for (_, old, new) in differences(&known.with_down, &current.with_down) {
-            let old = old.map(|listed| listed.detail.clone());
-            let new = new.map(|listed| listed.detail.clone());
-            // A new order of the sites changes no instance.
-            if old != new {
-                history.add(now, Fact::InstanceChanged { old, new });
-            }
+            let (old, new) = (old.cloned(), new.cloned());
+            history.add(now, Fact::InstanceChanged { old, new });
         }
         let instances = current.largest_changed_host(&known).min(MAX_INSTANCES);
         known = current;
@@ -181,7 +176,7 @@ async fn save(node: &NodeHandle, journal: &Arc<Journal>) {
     loop {
         let journal = Arc::clone(journal);
         let now = node.wall_time();
-        let budget = disk_budget(node);
+        let budget = node.disk_budget();
         let Ok(result) = spawn_blocking(move || journal.save(now, &budget)).await else {
             return;
         };

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use hivemind_api::model::{FailedHost, FormerHost, LoggedEvent};
+use hivemind_api::model::{FormerHost, LoggedEvent};
 use hivemind_core::ids::Index;
 use hivemind_core::time::Timestamp;
 use tokio::sync::watch;
@@ -172,11 +172,6 @@ impl History {
         self.lock().members.remove_former(name);
     }
 
-    /// The hosts whose last membership has ended by a failure after `since`, by name.
-    pub fn failed_hosts(&self, since: Timestamp) -> Vec<FailedHost> {
-        self.lock().members.failed_hosts(since)
-    }
-
     /// When this node lost contact with a member, or the member announced a restart, in
     /// milliseconds since 1970.
     pub fn lost_at(&self, name: &str) -> Option<u64> {
@@ -230,7 +225,7 @@ mod tests {
                 .unwrap()
                 .entries
                 .iter()
-                .filter_map(|entry| entry.item.at_ms)
+                .filter_map(|entry| entry.at_ms)
                 .collect(),
             timeline
                 .entries

@@ -186,7 +186,7 @@ impl Forwarder {
                 warning = match self.deliver(&batch, &mut connection, reader).await? {
                     AckStatus::Acknowledged => None,
                     AckStatus::Unknown(error) => Some(format!(
-                        "messages for the syslog server {name} are lost if its machine fails, because /proc/self/net cannot be read: {error}; mount /proc"
+                        "messages for the syslog server {name} are lost if its machine fails: {error}"
                     )),
                 };
                 has_sent = true;

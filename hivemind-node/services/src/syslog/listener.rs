@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, TryRecvError, sync_channel};
 use std::time::Duration;
 
-use hivemind_base::net::internal::with_ipv4_fallback;
+use hivemind_base::net::with_ipv4_fallback;
 use hivemind_base::supervisor::TaskOwner as _;
 use hivemind_core::problem::ProblemKind;
 use hivemind_runtime::NodeHandle;

@@ -28,7 +28,6 @@ use hivemind_base::supervisor::{TaskOwner as _, TaskRun, TaskTracker};
 use hivemind_core::regions::{EVENTS, StreamName};
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::disk_budget;
 use hivemind_runtime::outbox::{FOLDER, QUEUE_FOLDER};
 use tokio::sync::watch;
 use tokio::time::{Duration, timeout};
@@ -98,7 +97,7 @@ impl Syslog {
             .chain(former)
             .collect();
         for domain in domains {
-            let outbox = Arc::new(SharedOutbox::new(folder.join(&domain), disk_budget(node)));
+            let outbox = Arc::new(SharedOutbox::new(folder.join(&domain), node.disk_budget()));
             let sender = Sender::new(
                 node,
                 &domain,

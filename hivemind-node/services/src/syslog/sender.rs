@@ -18,7 +18,6 @@ use hivemind_client::internal::{
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
-use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
 use hivemind_runtime::internal::max_chunk_size;
@@ -194,9 +193,7 @@ impl Sender {
             // The first event creates the stream.
             Err(error) if error.is_missing_stream() => None,
             // Most hosts may not read the stream.
-            Err(error) if error.is_denial() && self.has_feature(RECORDS_3) => {
-                self.own_event(subject).await?
-            }
+            Err(error) if error.is_denial() => self.own_event(subject).await?,
             newest => newest?,
         };
         // Others may write to the subject too, if they have the grant. Their numbers mean nothing.
@@ -215,12 +212,6 @@ impl Sender {
         };
         self.outbox.run(written).await?;
         Ok(newest.map_or(Revision(0), |newest| newest.revision))
-    }
-
-    fn has_feature(&self, feature: &str) -> bool {
-        self.node
-            .view()
-            .is_some_and(|view| view.cluster_state.has_feature(feature))
     }
 
     async fn own_event(&self, subject: &Subject) -> Result<Option<Arc<Record>>, ClientError> {

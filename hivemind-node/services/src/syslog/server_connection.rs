@@ -1,12 +1,11 @@
 //! A TCP connection to a syslog server. The protocol has no confirmations, so the acknowledgments
 //! of TCP take their place.
 
-use std::fs::File;
-use std::io::{self, BufRead as _, BufReader};
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_base::net::tcp_table::{canonical, parse_entry};
+use hivemind_base::net::{canonical, tcp_sockets};
 use hivemind_base::supervisor::Backoff;
 use socket2::SockRef;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -72,20 +71,9 @@ impl ServerConnection {
 }
 
 /// The number of bytes that the peer has not acknowledged. `None`: the connection has failed, or
-/// the table changed while it was read. The system call for this (`SIOCOUTQ`) needs unsafe code.
+/// the list changed while it was read. The system call for this (`SIOCOUTQ`) needs unsafe code.
 fn send_queue(local: SocketAddr, remote: SocketAddr) -> io::Result<Option<u32>> {
-    // With `ProcSubset=pid`, a service does not see `/proc/net`.
-    let table = File::open(if local.is_ipv4() {
-        "/proc/self/net/tcp"
-    } else {
-        "/proc/self/net/tcp6"
-    })?;
-    for line in BufReader::new(table).lines() {
-        if let Some(entry) = parse_entry(&line?)
-            .filter(|entry| (entry.local, entry.remote) == (canonical(local), canonical(remote)))
-        {
-            return Ok(Some(entry.send_queue));
-        }
-    }
-    Ok(None)
+    let ends = (canonical(local), canonical(remote));
+    let sockets = tcp_sockets(|socket| (socket.local, socket.remote) == ends)?;
+    Ok(sockets.first().map(|socket| socket.send_queue))
 }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use hivemind_api::model::IdentifiedProblem;
+use hivemind_api::model::MemberProblem;
 use hivemind_base::supervisor::TaskTracker;
 use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
@@ -523,11 +523,11 @@ impl Deliverer {
 }
 
 /// Whether a member reports the hook with this id as failing. Each member lists up to ten ids.
-pub fn is_reported_as_failing(hook_id: &str, problems: &[IdentifiedProblem]) -> bool {
+pub fn is_reported_as_failing(hook_id: &str, problems: &[MemberProblem]) -> bool {
     let id = format!("{}/{FAILING}", ProblemSubject::Cluster);
     problems
         .iter()
-        .any(|problem| problem.id == id && problem.report.problem.message.contains(hook_id))
+        .any(|problem| problem.id == id && problem.problem.message.contains(hook_id))
 }
 
 /// Describes the first hook, and counts the others, which are in the same `state`.

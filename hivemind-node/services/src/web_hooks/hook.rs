@@ -13,7 +13,6 @@ use hivemind_core::regions::{
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
-use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_pki::node_keys::Ed25519Keys;
 use ring::hmac;
 use serde::{Deserialize, Serialize};
@@ -350,11 +349,9 @@ impl WebHook {
         self.query().is_some()
     }
 
-    /// Whether its record should hide a query that it shows. A node of version 0.1.1 would deliver
-    /// to the URL with `***`.
-    pub fn can_hide_query(&self, view: &View) -> bool {
+    /// Whether its record shows the query of its URL, which can have a secret.
+    pub fn shows_query(&self) -> bool {
         self.query().is_some_and(|query| query != HIDDEN)
-            && view.cluster_state.has_feature(RECORDS_3)
     }
 
     /// Moves the query of its URL to the secrets.

@@ -13,7 +13,7 @@ use super::table;
 
 /// Whether a hook needs [`rewrite`].
 pub(super) fn is_due(hook: &WebHook, view: &View) -> bool {
-    (hook.is_revoked(view) && !hook.is_parked()) || hook.can_hide_query(view)
+    (hook.is_revoked(view) && !hook.is_parked()) || hook.shows_query()
 }
 
 /// Makes the changes that are due for the hook with this key.
@@ -47,7 +47,7 @@ pub(super) async fn rewrite(
     let Some(mut hook) = WebHook::of(&record).filter(|hook| is_due(hook, &view)) else {
         return Ok(());
     };
-    if hook.can_hide_query(&view) {
+    if hook.shows_query() {
         hide_query(region, &mut hook).await?;
         // The new record has this node as its author. Earlier versions have left no other trace of
         // the credential.

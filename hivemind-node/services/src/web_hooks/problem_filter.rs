@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_api::internal::decode_body;
+use hivemind_api::decode_body;
 use hivemind_api::registry::JsonObject;
 use hivemind_core::internal::ProblemSeverity;
 use serde_json::Value;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
-use hivemind_sections::internal::Datacenters;
+use hivemind_sections::Datacenters;
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::Condition;
 use http::StatusCode;

@@ -3,10 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{CheckState, ServiceEntry, names};
-use hivemind_sections::internal::Datacenters;
-use hivemind_sections::internal::own_node;
+use hivemind_sections::{Datacenters, HealthStatus, own_node};
 use hivemind_types::ids::NodeId;
 use serde_json::{Value, json};
 

@@ -14,7 +14,6 @@ use hivemind_sections::limits::short_line;
 use hivemind_sections::{Health, HealthStatus};
 use hivemind_types::ids::NodeName;
 use hivemind_types::view::View;
-use hivemind_types::wire::feature::{SERVICES_2, V0_1_3};
 use hivemind_types::wire::region::RegionName;
 use tokio::time::timeout;
 
@@ -304,12 +303,10 @@ fn named_node(request: &Request<'_>, fields: &Fields) -> Result<OutsideNode, Ref
             .ok_or_else(|| Refusal::bad("Must provide node"))?,
         "",
     );
-    if request.view()?.cluster_state.has_feature(V0_1_3) {
-        node.datacenter = other.map_or_else(
-            || request.datacenters().own().unwrap_or_default().to_owned(),
-            |other| other.name,
-        );
-    }
+    node.datacenter = other.map_or_else(
+        || request.datacenters().own().unwrap_or_default().to_owned(),
+        |other| other.name,
+    );
     Ok(node)
 }
 
@@ -412,11 +409,6 @@ async fn change(
 ) -> Reply {
     let registry = request.registry()?;
     let view = request.view()?;
-    if !view.cluster_state.has_feature(SERVICES_2) {
-        return Err(Refusal::failed(
-            "the feature services-2 is not enabled yet; `hivemind features list` shows why",
-        ));
-    }
     let own_name = &view.member(view.node).ok_or_else(Refusal::no_leader)?.name;
     let mut directory = request.directory.clone();
     for _ in 0..MAX_ATTEMPTS {

@@ -20,7 +20,7 @@ fn undecodable(reason: impl std::fmt::Display) -> Refusal {
 
 /// An empty body is the default.
 pub(super) fn decode<T: DeserializeOwned + Default>(body: &[u8]) -> Result<T, Refusal> {
-    let text = hivemind_types::text_file::decode(body).map_err(undecodable)?;
+    let text = hivemind_base::text_file::decode(body).map_err(undecodable)?;
     if text.trim().is_empty() {
         Ok(T::default())
     } else {

@@ -56,8 +56,7 @@ type HasType = fn(&Value) -> bool;
 pub(super) struct Shape {
     /// The handler obeys these, or refuses them with a reason of its own.
     handled: &'static [&'static str],
-    /// The handler obeys these if they have their type. Otherwise they count as unknown, as they
-    /// did in version 0.1.1.
+    /// The handler obeys these if they have their type. Otherwise they count as unknown.
     typed: &'static [(&'static str, HasType)],
     /// Fields of Consul without an effect here.
     ignored: &'static [&'static str],

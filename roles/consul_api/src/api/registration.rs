@@ -12,7 +12,6 @@ use hivemind_sections::{Health, HealthStatus, Url, WhenAllFail};
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::command::{Outcome};
 use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::feature::{SERVICES_2, SESSIONS};
 use http::{Response, StatusCode};
 use serde_json::{Map, Value, json};
 use tokio::time::timeout;
@@ -28,9 +27,6 @@ use crate::directory::{DRAIN_CHECK, Host, SERVICE_DRAIN_CHECK};
 async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) -> Reply {
     let grants = request.registration_grants()?;
     let view = request.view()?;
-    if !view.cluster_state.has_feature(SESSIONS) {
-        return Err(ClientError::Unsupported.into());
-    }
     let mut change = ChangeRequest::new(changes);
     // A client that may drain the whole host may also drain the services from other sources. It
     // cannot delete them.
@@ -48,7 +44,6 @@ async fn change(request: &Request<'_>, changes: Vec<Change>, if_missing: Reply) 
     change.in_registry = RegistryHost::of(&view, view.node)
         .unwrap_or_default()
         .entries;
-    change.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let no_role = || {
         Refusal::failed(
             "this node publishes no services; add the table [roles.host] to its node.toml, and restart it",

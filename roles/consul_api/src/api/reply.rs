@@ -81,9 +81,6 @@ impl From<ClientError> for Refusal {
             ClientError::Subject(_) => Refusal::bad(error),
             ClientError::Unavailable => Refusal::no_leader(),
             ClientError::Busy => Refusal(StatusCode::TOO_MANY_REQUESTS, error.to_string()),
-            ClientError::Unsupported => Refusal::failed(
-                "the feature sessions is not enabled yet; `hivemind features list` shows why",
-            ),
             _ => Refusal::failed(error),
         }
     }

@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_api::internal::ConsulSwitch;
+use hivemind_api::ConsulSwitch;
 use hivemind_client::internal::ANONYMOUS_TOKEN_LABEL;
 use hivemind_client::later::{ANONYMOUS, Sender};
 use hivemind_client::{ApiCall, ApiNode, KeyClient, RegionClient, Retry, idempotency_key};
 use hivemind_client::{Consistency, NodeSide as _};
-use hivemind_sections::internal::{Datacenter, Datacenters};
+use hivemind_sections::{Datacenter, Datacenters};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
@@ -210,7 +210,7 @@ impl<'a> Request<'a> {
                     .clone(),
             ),
         };
-        Retry::of(&view, sender, "", head, &self.body).map_err(Refusal::bad)
+        Retry::of( sender, "", head, &self.body).map_err(Refusal::bad)
     }
 
     pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {

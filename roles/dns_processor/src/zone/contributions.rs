@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::Distance;
-use hivemind_sections::internal::{HealthRank, Tally};
+use hivemind_sections::{HealthRank, Tally};
 use hivemind_types::ids::NodeId;
 use imbl::OrdMap;
 

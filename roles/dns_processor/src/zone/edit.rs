@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hivemind_sections::HealthRank;
 use hivemind_sections::catalog::{Distance, Readiness};
-use hivemind_sections::internal::HealthRank;
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 

@@ -3,7 +3,6 @@
 
 use bytes::Bytes;
 use hivemind_sections::catalog::{CatalogHost, Distance, HostServices};
-use hivemind_sections::internal::set_dead_ports;
 use hivemind_sections::{DnsSection, HostSection, Readiness, Section};
 use hivemind_types::ids::{NodeId, NodeName, SectionKind, Seq};
 
@@ -83,7 +82,7 @@ impl HostEntry {
         }
         let mut catalog = CatalogHost::new(published.name.clone(), addresses, services);
         catalog.placement = context.placement.clone();
-        set_dead_ports(&mut catalog, std::mem::take(&mut context.dead_ports));
+        catalog.dead_ports = std::mem::take(&mut context.dead_ports);
         let needs_address = catalog.lacks_address();
         let dns = active_section(
             &published,

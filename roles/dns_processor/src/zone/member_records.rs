@@ -6,8 +6,7 @@ use std::sync::Arc;
 
 use domain::base::iana::Rtype;
 use hivemind_sections::catalog::{OutsideNode, Placement, names};
-use hivemind_sections::internal::HealthRank;
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, RecordData, dns_names};
+use hivemind_sections::{DnsRecord, DnsSection, HealthRank, HostSection, RecordData, dns_names};
 use hivemind_types::ids::{NodeId, NodeName};
 
 use super::input::NameServer;

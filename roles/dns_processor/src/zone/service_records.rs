@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use domain::base::iana::Rtype;
+use hivemind_sections::HealthRank;
 use hivemind_sections::catalog::names::ServiceNames;
 use hivemind_sections::catalog::{CatalogHost, CatalogInstance, name_of_address};
-use hivemind_sections::internal::HealthRank;
 
 use super::member_records::{RecordSource, RecordsByName, outside_name};
 use super::rrset::{Record, address_record};

@@ -1,7 +1,6 @@
 //! Settings of the DNS server: its zones and the TTLs of its records.
 
-use hivemind_sections::internal::Datacenters;
-use hivemind_sections::{PublisherRuleError, PublisherRules};
+use hivemind_sections::{Datacenters, PublisherRuleError, PublisherRules};
 use hivemind_types::ids::NodeName;
 use thiserror::Error;
 

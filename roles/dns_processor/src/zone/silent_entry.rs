@@ -4,8 +4,7 @@
 //! There, the same instances are only a fallback, which no answer has beside these.
 
 use hivemind_sections::catalog::Distance;
-use hivemind_sections::internal::SilentHost;
-use hivemind_sections::{DnsSection, RecordData, Section as _};
+use hivemind_sections::{DnsSection, RecordData, Section as _, SilentHost};
 use hivemind_types::ids::NodeId;
 use hivemind_types::view::View;
 

@@ -1,5 +1,6 @@
 //! Reads the `[[dns]]` entries of a host file.
 
+use hivemind_base::toml_reader::line_and_column;
 use hivemind_sections::limits::{MAX_RECORDS, MAX_TTL, MAX_TXT_DATA, MAX_TXT_STRING};
 use hivemind_sections::{DnsRecord, PRIVATE_REVERSE_ZONES, RecordData, dns_names};
 use hivemind_types::duration_text::whole_seconds;
@@ -77,6 +78,7 @@ pub(crate) fn read(
 /// Adds an error for each record that conflicts with another one of the file, or with a derived
 /// name.
 pub(crate) fn check_conflicts(
+    text: &str,
     table: &TableReader<'_>,
     entries: &[RecordEntry],
     derived_names: &DerivedNames,
@@ -99,10 +101,9 @@ pub(crate) fn check_conflicts(
         };
         let problem = match conflict {
             RecordConflict::NameOfOthers => derived_names.name_of_others(name),
-            RecordConflict::DuplicateOf(first) => {
-                errors.add_duplicate_record(*offset, key, entries[first].offset);
-                continue;
-            }
+            RecordConflict::DuplicateOf(first) => FileProblem::DuplicateRecord {
+                line: line_and_column(text, entries[first].offset).0,
+            },
             RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
             RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
             RecordConflict::CnameAtDerivedName(what) => cname_conflict(what.to_owned()),

@@ -3,14 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::catalog::names;
-use hivemind_sections::internal::RouteExtension;
 use hivemind_sections::limits::{MAX_HEADERS, MAX_ROUTES, MAX_SERVER_NAMES};
-use hivemind_sections::{HttpRoute, HttpSection, RouteOptions, SectionError, Url};
+use hivemind_sections::{HttpRoute, HttpRoutes, RouteExtension, RouteOptions, SectionError, Url};
 use toml::de::DeValue;
 
 use super::error::FileProblem;
 use super::error_list::ErrorList;
-use super::host_definition::RouteDetails;
 use super::table_reader::TableReader;
 
 /// The keys of a route, by which the proxies send requests to a service's instances on any host.
@@ -61,8 +59,7 @@ const HEADERS_EXAMPLE: &str = "`headers = { X-Frame-Options = \"DENY\" }`";
 /// The routes of one file.
 #[derive(Default)]
 pub(super) struct FileRoutes {
-    pub(super) section: HttpSection,
-    pub(super) details: RouteDetails,
+    pub(super) http: HttpRoutes,
     /// The byte offset of each route.
     pub(super) offsets: Vec<usize>,
 }
@@ -98,10 +95,10 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> FileRoute
         }
         let position = routes.offsets.len();
         if is_near == Some(true) {
-            routes.details.near.insert(position);
+            routes.http.near.insert(position);
         }
         if !options.is_default() {
-            routes.details.options.insert(position, options);
+            routes.http.options.insert(position, options);
         }
         if let Some(mut extension) = extension {
             let placeholder = RouteExtension::PLACEHOLDER_SERVICE.to_owned();
@@ -111,10 +108,10 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> FileRoute
                 None if table.optional("service").is_some() => extension.service = Some(service),
                 None => {}
             }
-            routes.details.extensions.insert(position, extension);
+            routes.http.extensions.insert(position, extension);
         }
         routes.offsets.push(entry.offset);
-        routes.section.routes.push(route);
+        routes.http.section.routes.push(route);
     }
     routes
 }

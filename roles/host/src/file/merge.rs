@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use hivemind_types::text_file;
+use hivemind_base::text_file;
 
 use hivemind_base::toml_reader::line_and_column;
 use hivemind_sections::catalog::ServiceKey;
@@ -12,17 +12,17 @@ use hivemind_sections::limits::{
     MAX_ADDRESSES, MAX_DNS_TAGS, MAX_HEADERS_PER_HOST, MAX_INSTANCES, MAX_RECORDS, MAX_ROUTES,
     MAX_SERVER_NAMES_PER_HOST,
 };
-use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpSection};
+use hivemind_sections::{DnsRecord, DnsSection, HostSection, HttpRoutes};
 use hivemind_types::ids::NodeName;
 
 use super::derived_names::{DerivedNames, RecordConflict};
 use super::dns_records::describe;
 use super::error::{FileProblem, HostFileError};
-use super::host_definition::RouteDetails;
+use super::error_list::{ErrorList, locate};
 use super::rules::HostFileRules;
 use super::service_definitions::ServiceDefinitions;
 use super::services::repeated_id;
-use super::{EntryOffsets, HostDefinition, HostFile, MAX_ERRORS, ParsedHost, parse_host};
+use super::{EntryOffsets, HostDefinition, ParsedHost, parse_host};
 
 /// The name of the host file in the data directory, which has the services that were registered
 /// with `hivemind service`.
@@ -34,9 +34,7 @@ pub(crate) struct ParsedFile {
     path: PathBuf,
     /// Needed for the line numbers of later errors.
     text: String,
-    host: HostFile,
-    services: ServiceDefinitions,
-    route_details: RouteDetails,
+    host: HostDefinition,
     offsets: EntryOffsets,
 }
 
@@ -56,19 +54,15 @@ impl ParsedFile {
         Ok(ParsedFile {
             path: path.to_owned(),
             text: text.into_owned(),
-            host: host.file,
-            services: host.services,
-            route_details: host.route_details,
+            host,
             offsets,
         })
     }
 
-    fn error(&self, offset: usize, key: String, problem: FileProblem) -> HostFileError {
-        let (line, column) = line_and_column(&self.text, offset);
-        HostFileError {
+    fn error(&self, offset: usize, key: String, problem: FileProblem) -> Conflict {
+        Conflict {
             file: self.path.clone(),
-            line,
-            column,
+            offset,
             key,
             problem,
         }
@@ -84,7 +78,12 @@ impl ParsedFile {
     /// `file:line` of a service, if this file defines it.
     #[cfg(feature = "io")]
     pub(crate) fn location_of(&self, service: &ServiceKey) -> Option<String> {
-        let mut services = self.services.entries.iter().zip(&self.offsets.services);
+        let mut services = self
+            .host
+            .services
+            .entries
+            .iter()
+            .zip(&self.offsets.services);
         services
             .find(|(one, _)| one.key() == *service)
             .map(|(_, offset)| self.location(*offset))
@@ -100,6 +99,14 @@ impl ParsedFile {
     }
 }
 
+/// An error that only shows when a file is merged with others.
+struct Conflict {
+    file: PathBuf,
+    offset: usize,
+    key: String,
+    problem: FileProblem,
+}
+
 /// The origin of a record: its file, its index there, and its byte offset.
 type RecordOrigin<'a> = (&'a ParsedFile, usize, usize);
 
@@ -107,7 +114,7 @@ type RecordOrigin<'a> = (&'a ParsedFile, usize, usize);
 /// files.
 ///
 /// # Errors
-/// All conflicts between the files, by file and line, at most [`MAX_ERRORS`] per file. A conflict
+/// All conflicts between the files, by file and line, at most [`MAX_ERRORS`](super::MAX_ERRORS) per file. A conflict
 /// is reported for the later file.
 pub(crate) fn merge(
     name: &NodeName,
@@ -117,7 +124,7 @@ pub(crate) fn merge(
     let mut errors = Vec::new();
     let host = merge_addresses(files, &mut errors);
     let services = merge_services(files, &mut errors);
-    let (http, route_details) = merge_routes(files, &mut errors);
+    let http = merge_routes(files, &mut errors);
     let (origins, records): (Vec<RecordOrigin<'_>>, Vec<&DnsRecord>) =
         merge_records(files, &mut errors).into_iter().unzip();
     let derived_names = DerivedNames::new(name, rules);
@@ -149,16 +156,13 @@ pub(crate) fn merge(
     let dns = DnsSection {
         records: records.into_iter().cloned().collect(),
     };
-    let host = HostDefinition::new(
-        HostFile {
-            host,
-            http,
-            dns,
-            ..HostFile::empty(name.clone())
-        },
+    let host = HostDefinition {
+        name: name.clone(),
+        host,
         services,
-        route_details,
-    );
+        http,
+        dns,
+    };
     for (key, problem) in host.oversized_parts() {
         let last_file = files.iter().rfind(|file| file.offsets.has(key));
         errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
@@ -166,10 +170,10 @@ pub(crate) fn merge(
     if errors.is_empty() {
         return Ok(host);
     }
-    Err(sort_and_limit(errors))
+    Err(by_file_and_line(files, errors))
 }
 
-fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> HostSection {
+fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HostSection {
     let mut addresses = Vec::new();
     for file in files {
         for (index, (address, offset)) in file
@@ -197,7 +201,7 @@ fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ho
     HostSection { addresses }
 }
 
-fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> ServiceDefinitions {
+fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceDefinitions {
     let mut services = ServiceDefinitions::default();
     let mut seen: BTreeMap<ServiceKey, (&ParsedFile, usize)> = BTreeMap::new();
     let mut tag_count = 0;
@@ -209,7 +213,7 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
         )
     };
     for file in files {
-        for (index, service) in file.services.entries.iter().enumerate() {
+        for (index, service) in file.host.services.entries.iter().enumerate() {
             if let Some(&(first_file, first_index)) = seen.get(&service.key()) {
                 let also_registered = FileProblem::AlsoRegistered {
                     service: service.key().to_string(),
@@ -246,17 +250,15 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<HostFileError>) -> Ser
             }
             services.entries.push(service.clone());
         }
-        services.checks.extend_from_slice(&file.services.checks);
+        services
+            .checks
+            .extend_from_slice(&file.host.services.checks);
     }
     services
 }
 
-fn merge_routes(
-    files: &[&ParsedFile],
-    errors: &mut Vec<HostFileError>,
-) -> (HttpSection, RouteDetails) {
-    let mut merged = HttpSection::default();
-    let mut details = RouteDetails::default();
+fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes {
+    let mut merged = HttpRoutes::default();
     let mut name_count = 0;
     let mut header_count = 0;
     let mut seen: BTreeMap<(&str, &str), (&ParsedFile, usize)> = BTreeMap::new();
@@ -264,13 +266,14 @@ fn merge_routes(
         for (index, (route, offset)) in file
             .host
             .http
+            .section
             .routes
             .iter()
             .zip(&file.offsets.routes)
             .enumerate()
         {
             let key = format!("http[{index}]");
-            if merged.routes.len() == MAX_ROUTES {
+            if merged.section.routes.len() == MAX_ROUTES {
                 errors.push(file.error(
                     *offset,
                     key,
@@ -279,7 +282,7 @@ fn merge_routes(
                         max: MAX_ROUTES,
                     },
                 ));
-                return (merged, details);
+                return merged;
             }
             name_count += route.names.len();
             header_count += route.names.len() * route.headers.len();
@@ -293,7 +296,7 @@ fn merge_routes(
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
                 errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what, max }));
-                return (merged, details);
+                return merged;
             }
             for name in &route.names {
                 if let Some((first_file, first_offset)) =
@@ -308,16 +311,15 @@ fn merge_routes(
                     ));
                 }
             }
-            details.copy_from(&file.route_details, index, merged.routes.len());
-            merged.routes.push(route.clone());
+            merged.push_from(&file.host.http, index);
         }
     }
-    (merged, details)
+    merged
 }
 
 fn merge_records<'a>(
     files: &[&'a ParsedFile],
-    errors: &mut Vec<HostFileError>,
+    errors: &mut Vec<Conflict>,
 ) -> Vec<(RecordOrigin<'a>, &'a DnsRecord)> {
     let mut records = Vec::new();
     for file in files {
@@ -343,23 +345,15 @@ fn merge_records<'a>(
     records
 }
 
-/// Sorts errors by file and line. If a file has more than [`MAX_ERRORS`], its last one counts the
-/// rest.
-fn sort_and_limit(errors: Vec<HostFileError>) -> Vec<HostFileError> {
-    let mut by_file: BTreeMap<PathBuf, Vec<HostFileError>> = BTreeMap::new();
-    for error in errors {
-        by_file.entry(error.file.clone()).or_default().push(error);
+fn by_file_and_line(files: &[&ParsedFile], conflicts: Vec<Conflict>) -> Vec<HostFileError> {
+    let mut by_file: BTreeMap<PathBuf, ErrorList> = BTreeMap::new();
+    for conflict in conflicts {
+        let errors = by_file.entry(conflict.file).or_default();
+        errors.add(conflict.offset, conflict.key, conflict.problem);
     }
-    for errors in by_file.values_mut() {
-        errors.sort_by_key(|error| (error.line, error.column));
-        if errors.len() > MAX_ERRORS {
-            let count = errors.len() - (MAX_ERRORS - 1);
-            errors.truncate(MAX_ERRORS);
-            if let Some(last) = errors.last_mut() {
-                last.key = String::new();
-                last.problem = FileProblem::MoreErrors { count };
-            }
-        }
-    }
-    by_file.into_values().flatten().collect()
+    let errors_of = |file: &&ParsedFile| {
+        let errors = by_file.remove(&file.path).unwrap_or_default();
+        locate(errors, &file.path, &file.text)
+    };
+    files.iter().flat_map(errors_of).collect()
 }

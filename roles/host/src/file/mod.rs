@@ -2,7 +2,7 @@
 //! A test generates its tables from the `TYPE: MEANING` comments in each list named `KEYS`.
 //!
 //! This module does not access the file system: [`parse`] takes the bytes of a file, and returns a
-//! [`HostFile`] or all errors in the file.
+//! [`HostDefinition`] or all errors in the file.
 
 pub(crate) mod check_request;
 mod check_tables;
@@ -15,7 +15,6 @@ mod health_check;
 mod host_definition;
 mod http_routes;
 mod merge;
-mod released;
 mod rules;
 mod service_definitions;
 mod services;
@@ -24,27 +23,23 @@ mod table_reader;
 use std::net::IpAddr;
 use std::path::Path;
 
-use hivemind_base::toml_reader::{line_and_column, syntax_message};
+use hivemind_base::text_file::{self, NotText};
+use hivemind_base::toml_reader::{self, line_and_column};
 use hivemind_sections::limits::{MAX_ADDRESSES, invalid_address_reason};
 use hivemind_sections::{DnsSection, HostSection, dns_names};
 use hivemind_types::ids::NodeName;
-use hivemind_types::text_file::{self, NotText};
 use toml::de::DeTable;
 
 pub use error::{FileProblem, HostFileError};
+pub use hivemind_base::toml_reader::MAX_ERRORS;
 pub use host_definition::HostDefinition;
-#[cfg(feature = "io")]
-pub(crate) use host_definition::RouteDetails;
-pub use released::{CheckTarget, HealthCheck, HostFile, HttpTarget, Verification};
 pub use rules::{HostFileRules, ZoneError};
+pub use service_definitions::ServiceDefinitions;
 
 use derived_names::DerivedNames;
-use error_list::ErrorList;
-pub use error_list::MAX_ERRORS;
+use error_list::{ErrorList, locate};
 pub use merge::REGISTERED_SERVICES_FILE;
 pub(crate) use merge::{ParsedFile, merge};
-#[cfg(feature = "io")]
-pub(crate) use service_definitions::ServiceDefinitions;
 use table_reader::TableReader;
 
 /// The top-level keys. All are optional, but a file needs at least one.
@@ -76,8 +71,8 @@ pub fn parse(
     file: &Path,
     bytes: &[u8],
     rules: &HostFileRules,
-) -> Result<HostFile, Vec<HostFileError>> {
-    parse_host(file, bytes, None, rules).map(|parsed| parsed.host.into())
+) -> Result<HostDefinition, Vec<HostFileError>> {
+    parse_host(file, bytes, None, rules).map(|parsed| parsed.host)
 }
 
 /// Parses the keys `check…` of `entry`, which are the whole TOML text.
@@ -101,7 +96,7 @@ pub(crate) fn parse_checks(
     );
     let checks = health_check::read(&table, &entry, &mut errors);
     if !errors.is_empty() {
-        return Err(errors.into_errors(Path::new(""), text));
+        return Err(locate(errors, Path::new(""), text));
     }
     Ok(ServiceDefinitions {
         entries: vec![entry],
@@ -167,27 +162,17 @@ pub(crate) fn parse_host(
         }]
     })?;
     let mut errors = ErrorList::default();
-    let (document, syntax_errors) = DeTable::parse_recoverable(text);
-    // One missing character can cause many errors after it.
-    let offset = |error: &toml::de::Error| error.span().map_or(0, |span| span.start);
-    if let Some(error) = syntax_errors.iter().min_by_key(|error| offset(error)) {
-        errors.add(
-            offset(error),
-            "",
-            FileProblem::Syntax {
-                message: syntax_message(text, offset(error), error.message()),
-            },
-        );
-    }
-    if !errors.is_empty() {
-        return Err(errors.into_errors(file, text));
+    let (document, syntax_error) = toml_reader::parse(text);
+    if let Some((offset, message)) = syntax_error {
+        errors.add(offset, "", FileProblem::Syntax { message });
+        return Err(locate(errors, file, text));
     }
     // An editor may have truncated the file in order to save it. A file with comments is intended.
     if text.trim().is_empty() {
         return Err(vec![file_error(FileProblem::Empty)]);
     }
-    let table = TableReader::new(document.get_ref(), 0, String::new(), &KEYS, &mut errors);
-    match read_host(file, &table, expected_name, rules, &mut errors) {
+    let table = TableReader::new(&document, 0, String::new(), &KEYS, &mut errors);
+    match read_host(file, text, &table, expected_name, rules, &mut errors) {
         Some((host, offsets)) if errors.is_empty() => {
             let name_location =
                 line_and_column(text, table.optional("name").map_or(0, |field| field.offset));
@@ -197,7 +182,7 @@ pub(crate) fn parse_host(
                 offsets,
             })
         }
-        Some(_) | None => Err(errors.into_errors(file, text)),
+        Some(_) | None => Err(locate(errors, file, text)),
     }
 }
 
@@ -223,6 +208,7 @@ pub(crate) fn declared_name(bytes: &[u8]) -> Option<String> {
 
 fn read_host(
     file: &Path,
+    text: &str,
     table: &TableReader<'_>,
     expected_name: Option<&NodeName>,
     rules: &HostFileRules,
@@ -236,7 +222,7 @@ fn read_host(
     let records = dns_records::read(table, rules, errors);
     let name = name?;
     let derived_names = DerivedNames::new(&name, rules);
-    dns_records::check_conflicts(table, &records, &derived_names, errors);
+    dns_records::check_conflicts(text, table, &records, &derived_names, errors);
     let record_offsets = records.iter().map(|entry| entry.offset).collect();
     let offsets = EntryOffsets {
         addresses: address_offsets,
@@ -245,13 +231,13 @@ fn read_host(
         records: record_offsets,
     };
     let records = records.into_iter().map(|entry| entry.record).collect();
-    let file = HostFile {
+    let host = HostDefinition {
+        name,
         host: HostSection { addresses },
-        http: routes.section,
+        services: services.definitions,
+        http: routes.http,
         dns: DnsSection { records },
-        ..HostFile::empty(name)
     };
-    let host = HostDefinition::new(file, services.definitions, routes.details);
     if errors.is_empty() {
         for (key, problem) in host.oversized_parts() {
             table.error(key, problem, errors);

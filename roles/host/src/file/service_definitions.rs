@@ -10,9 +10,11 @@ use hivemind_sections::{Health, HealthStatus, Url};
 /// Instances without their drains and results, and the checks that the host runs for them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "io", derive(serde::Serialize, serde::Deserialize))]
-pub(crate) struct ServiceDefinitions {
-    pub(crate) entries: Vec<ServiceEntry>,
-    pub(crate) checks: Vec<(CheckKey, CheckSpec)>,
+pub struct ServiceDefinitions {
+    /// The instances, in the order of their source.
+    pub entries: Vec<ServiceEntry>,
+    /// The checks of the instances, and of the whole host.
+    pub checks: Vec<(CheckKey, CheckSpec)>,
 }
 
 impl ServiceDefinitions {
@@ -28,21 +30,6 @@ impl ServiceDefinitions {
             entries: [&self.entries[..], &other.entries].concat(),
             checks: [&self.checks[..], &other.checks].concat(),
         }
-    }
-
-    /// Removes the workers with their checks, and returns them.
-    #[cfg(feature = "io")]
-    pub(crate) fn take_workers(&mut self) -> Self {
-        let entries: Vec<_> = self
-            .entries
-            .extract_if(.., |entry| entry.is_worker)
-            .collect();
-        let keys: BTreeSet<_> = entries.iter().map(|entry| Some(entry.key())).collect();
-        let checks = self
-            .checks
-            .extract_if(.., |(key, _)| keys.contains(&key.service))
-            .collect();
-        ServiceDefinitions { entries, checks }
     }
 
     /// The services with the results of their checks. A check without a result fails.
@@ -99,7 +86,7 @@ impl ServiceDefinitions {
     }
 
     /// The services before any check has run. This is enough to compare them with the limits.
-    pub(crate) fn without_results(&self) -> HostServices {
+    pub fn without_results(&self) -> HostServices {
         self.with_results(|_, _| None)
     }
 }

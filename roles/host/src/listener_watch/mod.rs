@@ -14,10 +14,8 @@ use std::future::pending;
 use std::io;
 use std::net::IpAddr;
 
-use hivemind_base::net::internal::{SocketDiag, TcpSocket};
-use hivemind_base::net::is_local_address;
+use hivemind_base::net::{SocketDiag, TcpSocket, is_local_address};
 use hivemind_sections::catalog::{CheckKey, HostServices, ServiceEntry, ServiceKey};
-use hivemind_sections::internal::addresses_of;
 use hivemind_sections::{HealthStatus, ServiceSelector};
 use hivemind_types::ids::NodeName;
 use hivemind_types::internal::{ProblemSubject, Symptom};
@@ -122,7 +120,7 @@ impl ListenerWatch {
         let mut known = std::mem::take(&mut self.candidates);
         for entry in services.entries.iter().filter(|entry| can_watch(entry)) {
             let key = entry.key();
-            let addresses = addresses_of(entry, &self.host, of_host);
+            let addresses = entry.addresses(&self.host, of_host);
             let endpoint = Endpoint {
                 port: entry.port,
                 is_of_host: entry.address.is_empty() || addresses == of_host,

@@ -25,8 +25,8 @@
 use std::time::Duration;
 
 use hivemind_sections::ServiceRequestError::{self, Unavailable};
+use hivemind_sections::ServicesSize;
 use hivemind_sections::catalog::{ChangeRequest, ChangeResponse, ServiceEntry};
-use hivemind_sections::internal::{ServicesSize, size_of_services};
 use tokio::time::Instant;
 
 use super::OwnServices;
@@ -114,19 +114,10 @@ impl OwnServices {
     /// Confirms a request without publishing it. The host files must have no errors. `None`: it
     /// needs [`handle`](Self::handle), which also finds all reasons to refuse it.
     pub(crate) async fn defer(&mut self, request: &ChangeRequest) -> Option<ChangeResponse> {
-        // Version 0.1.2 would not read the journal. It cannot return once the cluster has the
-        // reserves.
-        if !self.has_reserves
-            || request.needs_released_format
-            || self.store.damage.is_some()
-            || self.has_failed_to_settle()
-        {
+        if self.store.damage.is_some() || self.has_failed_to_settle() {
             return None;
         }
         let effects = self.draft_alone(request)?;
-        if effects.has_worker && !self.may_store_workers {
-            return None;
-        }
         let added = effects.defined.and(&effects.put);
         let replaces_check = effects
             .put
@@ -137,11 +128,15 @@ impl OwnServices {
             return None;
         }
         let present = self.size_bound.unwrap_or_else(|| {
-            size_of_services(&self.registrations.with_drains(self.all().without_results()))
+            self.registrations
+                .with_drains(self.all().without_results())
+                .size()
         });
-        let size_bound = present.bound_with(size_of_services(
-            &self.registrations.with_drains(added.without_results()),
-        ));
+        let size_bound = present.bound_with(
+            self.registrations
+                .with_drains(added.without_results())
+                .size(),
+        );
         size_bound.check(ServicesSize::LIMIT).ok()?;
         let tables = ServiceTables {
             service: effects.edits.into_values().flatten().collect(),

@@ -9,9 +9,8 @@ use hivemind_sections::catalog::{
     Change, ChangeRequest, CheckKey, CheckSpec, Probe, RolloutStage, ServiceEntry, ServiceKey,
     Target,
 };
-use hivemind_sections::internal::ServicesSize;
 use hivemind_sections::limits::short_line;
-use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector};
+use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector, ServicesSize};
 use hivemind_types::ids::NodeName;
 use hivemind_types::wire::access::Label;
 use hivemind_types::wire::grants::Grants;
@@ -66,10 +65,6 @@ pub(super) struct Effects {
     pub(super) not_in_files: Vec<ServiceKey>,
     /// Whether it adds or replaces something, so that the limits apply.
     pub(super) grows: bool,
-    /// Whether a new service without an id has something that 0.1.1 cannot read.
-    pub(super) has_new_options: bool,
-    /// Whether it registers a worker.
-    pub(super) has_worker: bool,
     pub(super) concerned: Vec<ServiceSelector>,
     pub(super) warnings: Vec<String>,
 }
@@ -124,8 +119,7 @@ impl Draft<'_> {
             Change::Put(entry) => self.put(*entry),
             Change::Remove(target) => self.remove(&target),
             Change::Drain(target, reason) => self.drain(&target, reason.as_deref()),
-            Change::Rollout(service, stage) => self.roll_out(service, stage, BTreeSet::new()),
-            Change::PartialRollout(service, stage, spared) => self.roll_out(service, stage, spared),
+            Change::Rollout(service, stage, spared) => self.roll_out(service, stage, spared),
             Change::Report(target, health) => self.report(&target, health),
             Change::PutCheck(key, check) => self.put_check(key, *check),
             Change::RemoveCheck(id) => self.remove_check(&id),
@@ -136,7 +130,6 @@ impl Draft<'_> {
                 self.effects.keeps_results = true;
                 self.apply(Change::Drain(target, None))
             }
-            _ => Err(Invalid("this host does not know the change".to_owned())),
         }
     }
 
@@ -181,7 +174,6 @@ impl Draft<'_> {
                     .or_else(|| all().find(|(_, entry)| has_shown_id(entry)));
                 vec![found.ok_or_else(|| unknown_id(id))?]
             }
-            _ => return Err(Invalid("this host does not know the target".to_owned())),
         };
         if let (Target::Named(name), []) = (target, &selected[..]) {
             return Err(unknown_name(name, all().map(|(_, entry)| entry)));
@@ -290,9 +282,6 @@ impl Draft<'_> {
         if !entry.tags.is_empty() {
             table.insert("tags".to_owned(), entry.tags.clone().into());
         }
-        self.effects.has_new_options |= !services.without_results().has_only_released_options();
-        self.effects.has_new_options |= services.checks.iter().any(|(_, check)| check.is_grpc());
-        self.effects.has_worker |= entry.is_worker;
         self.effects.edits.insert(entry.key(), Some(table));
         self.effects.not_in_files.push(entry.key());
         self.effects.grows = true;
@@ -308,10 +297,6 @@ impl Draft<'_> {
             .into_iter()
             .partition(|(key, _)| key.starts_with("check"));
         own.entry("weight").or_insert(DEFAULT_WEIGHT.into());
-        // That format has no other choice for an instance with an id.
-        if self.request.needs_released_format {
-            own.entry("when_all_fail").or_insert("empty".into());
-        }
         let mut entry: ServiceEntry = from_keys(own)?;
         entry.credential = self.request.requester.credential;
         let of_checks: Table = from_keys(of_checks)?;
@@ -388,7 +373,6 @@ impl Draft<'_> {
         entry.registration = None;
         self.effects.grows = true;
         self.effects.concerned.push((&entry).into());
-        self.effects.has_worker |= entry.is_worker;
         self.effects.put.entries.push(entry.clone());
         self.effects.registrations.put(entry);
         Ok(())
@@ -410,7 +394,7 @@ impl Draft<'_> {
         // file.
         let name = match target {
             Target::Named(name) => Some(name.clone()),
-            _ => selected
+            Target::Id(_) => selected
                 .iter()
                 .flatten()
                 .find(|(_, entry)| entry.id.is_none())
@@ -523,11 +507,6 @@ impl Draft<'_> {
                 }
                 continue;
             };
-            if source == Source::Registry && self.request.needs_released_format {
-                self.effects.warnings.push(format!(
-                    "`{key}` is in the registry, so nodes with version 0.1.1 still serve it; delete its entry"
-                ));
-            }
             // The files of other instances have room for a label.
             let label: String = reason
                 .replace(char::is_control, " ")
@@ -631,7 +610,7 @@ impl Draft<'_> {
     }
 
     fn add_report(&mut self, key: CheckKey, check: CheckSpec, Health { status, output }: &Health) {
-        // The released shape of a service without an id has no output while it passes.
+        // The plain section has no output for a service without an id while it passes.
         let is_silent =
             *status == HealthStatus::Passing && matches!(key.service, Some(ServiceKey::Port(..)));
         let output = if is_silent {

@@ -2,8 +2,10 @@
 
 mod burst;
 mod draft;
+mod instances_file;
 mod journal;
 mod last_stop;
+mod last_valid_file;
 mod registered_file;
 mod registrations;
 mod reserve;
@@ -17,16 +19,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::supervisor::ProblemSources;
-use hivemind_sections::SectionError;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Unavailable};
 use hivemind_sections::catalog::{
     Change, ChangeRequest, ChangeResponse, CheckKey, HostServices, Probe, ServiceEntry, ServiceKey,
     Target,
 };
-use hivemind_sections::internal::{ServicesSize, check_services, size_of_services};
+use hivemind_sections::{SectionError, ServicesSize};
 use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
-use hivemind_types::wire::feature::{SERVICES_2, V0_1_3, V0_1_5};
 use tokio::time::{Instant, timeout};
 
 pub(crate) use self::burst::Burst;
@@ -61,10 +61,6 @@ pub(crate) struct OwnServices {
     pub(crate) labels: Vec<String>,
     pub(crate) is_ephemeral: bool,
     pub(crate) is_shutting_down: bool,
-    /// Whether all readers accept the reserves beyond the limits.
-    pub(crate) has_reserves: bool,
-    /// See [`ClusterFacts::may_store_workers`](crate::role::ClusterFacts::may_store_workers).
-    pub(crate) may_store_workers: bool,
     /// See [`ChangeRequest::keeps_reports`].
     host_resume_keeps_reports: bool,
     pub(crate) registered_file: RegisteredFile,
@@ -108,8 +104,6 @@ impl OwnServices {
             labels: Vec::new(),
             is_ephemeral: false,
             is_shutting_down: false,
-            has_reserves: false,
-            may_store_workers: false,
             host_resume_keeps_reports: false,
             registered_file: data_dir.map(RegisteredFile::new).unwrap_or_default(),
             in_files: None,
@@ -253,21 +247,12 @@ impl OwnServices {
         host: &HostDefinition,
         address: Option<IpAddr>,
     ) -> Result<(), SectionError> {
-        let limit = if self.has_reserves {
-            ServicesSize::FOR_HOST_FILES
-        } else {
-            ServicesSize::LIMIT
-        };
-        check_services(
-            &host
-                .services
-                .and(&self.registrations.with_id)
-                .without_results(),
-            limit,
-        )?;
+        let all = host.services.and(&self.registrations.with_id);
+        all.without_results()
+            .check_size(ServicesSize::FOR_HOST_FILES)?;
         self.store.save_last_valid(host).await;
         self.checks.address = address;
-        self.checks.routes.send_replace(host.routes());
+        self.checks.routes.send_replace(host.http.clone());
         self.size_bound = None;
         let before = self
             .in_files
@@ -444,25 +429,6 @@ impl OwnServices {
     ) -> Result<Option<ServiceTables>, ServiceRequestError> {
         let mut tables = None;
         let mut merged = None;
-        // After a downgrade, version 0.1.2 would refuse the whole file.
-        if !self.has_reserves
-            && effects
-                .edits
-                .values()
-                .flatten()
-                .any(registered_file::has_path_as_check)
-        {
-            return Err(Conflict(format!(
-                "a path as a check needs the feature {V0_1_3}; write a URL, or see `hivemind features list`"
-            )));
-        }
-        // After a downgrade, 0.1.4 would refuse all services that are registered without an id, and
-        // would put a worker with an id into DNS.
-        if effects.has_worker && !self.may_store_workers {
-            return Err(Conflict(format!(
-                "registering a worker needs the feature {V0_1_5}; define it in a host file, or see `hivemind features list`"
-            )));
-        }
         if !effects.edits.is_empty() {
             let edited = tables.insert(self.registered_file.tables()?);
             edited.edit(&effects.edits);
@@ -479,10 +445,9 @@ impl OwnServices {
         }
         let added = effects
             .addition_to(&self.registrations)
-            .map(|added| size_of_services(&next.with_drains(added.without_results())));
+            .map(|added| next.with_drains(added.without_results()).size());
         if let (Some(present), Some(added)) = (self.size_bound, added)
             && present.bound_with(added).check(ServicesSize::LIMIT).is_ok()
-            && !request.needs_released_format
         {
             effects.size_bound = Some(present.bound_with(added));
             return Ok(tables);
@@ -491,21 +456,8 @@ impl OwnServices {
         let services = next.with_drains(in_files.and(&next.with_id).without_results());
         self.check_size(&services, request, effects)
             .map_err(registered_file::exceeds_limit)?;
-        let is_released_format = || {
-            !effects.has_new_options
-                && tables
-                    .as_ref()
-                    .is_none_or(ServiceTables::is_released_format)
-                && store::has_only_released_options(&next.with_id)
-                && services.is_within_released_limits()
-        };
-        if request.needs_released_format && !is_released_format() {
-            return Err(Conflict(format!(
-                "a service with these options, or so many services, need the feature {SERVICES_2}; see `hivemind features list`"
-            )));
-        }
         if added.is_some() {
-            effects.size_bound = Some(size_of_services(&services));
+            effects.size_bound = Some(services.size());
         }
         Ok(tables)
     }
@@ -516,15 +468,12 @@ impl OwnServices {
         request: &ChangeRequest,
         effects: &Effects,
     ) -> Result<(), SectionError> {
-        match next.check_size() {
-            Err(_) if self.has_reserves => {
-                // While others use the reserve, a caller can still replace its instances.
-                let current =
-                    size_of_services(&self.registrations.with_drains(self.all().without_results()));
-                check_services(next, reserve::limit_for(request, effects).at_least(current))
-            }
-            result => result,
+        if next.check_size(ServicesSize::LIMIT).is_ok() {
+            return Ok(());
         }
+        // While others use the reserve, a caller can still replace its instances.
+        let current = self.registrations.with_drains(self.all().without_results());
+        next.check_size(reserve::limit_for(request, effects).at_least(current.size()))
     }
 
     /// Discards the results of the instances that may have new processes. That comes first, so no

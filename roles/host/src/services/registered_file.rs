@@ -20,16 +20,6 @@ use crate::watch::FolderWatch;
 const HEADER: &str = "# Written by the daemon. Change it with `hivemind service`.\n";
 /// Errors in host files that a response quotes.
 const QUOTED_ERRORS: usize = 3;
-/// The size of a host file that 0.1.1 accepts.
-const RELEASED_SIZE: usize = 64 << 10;
-/// The keys of a service that 0.1.1 does not know.
-const NEW_KEYS: [&str; 5] = [
-    "address",
-    "meta",
-    "checks",
-    "check_request_body",
-    "check_follow_redirects",
-];
 
 /// The content of the file. The tables are those of any host file.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -77,14 +67,6 @@ impl ServiceTables {
         } else {
             Ok(Some(self.to_text()?.into_bytes()))
         }
-    }
-
-    pub(super) fn is_released_format(&self) -> bool {
-        let has_new_key = self
-            .service
-            .iter()
-            .any(|table| NEW_KEYS.iter().any(|key| table.contains_key(*key)));
-        !has_new_key && self.to_text().is_ok_and(|text| text.len() <= RELEASED_SIZE)
     }
 
     pub(super) fn edit(&mut self, edits: &Edits) {

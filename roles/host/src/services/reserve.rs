@@ -23,14 +23,13 @@
 //!
 //! # Why it is safe
 //!
-//! - Readers accept the highest limit. Version 0.1.2 accepts only the lowest, so the host uses the
-//!   reserves only after the cluster has enabled the feature of 0.1.3.
+//! - Readers accept the highest limit.
 //! - The total can be above a caller's limit, because others use the reserve. So
 //!   `OwnServices::check_size` raises that limit to the current size. The caller can still replace
 //!   its instances, but cannot make the excess grow.
 
+use hivemind_sections::ServicesSize;
 use hivemind_sections::catalog::{Change, ChangeRequest};
-use hivemind_sections::internal::{ServicesSize, size_of_services};
 
 use super::draft::Effects;
 
@@ -54,7 +53,7 @@ pub(super) fn limit_for(request: &ChangeRequest, effects: &Effects) -> ServicesS
     {
         own.host_checks.clear();
     }
-    if size_of_services(&own).is_most_of_limit() {
+    if own.size().is_most_of_limit() {
         ServicesSize::LIMIT
     } else {
         ServicesSize::FOR_OTHER_CALLERS

@@ -1,5 +1,4 @@
-//! Keeps what clients have said about the services of this host in its data directory. Only this
-//! file knows the layout, which 0.1.1 can read.
+//! Keeps what clients have said about the services of this host in its data directory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -9,20 +8,19 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
 use hivemind_base::atomic_file;
-use hivemind_sections::catalog::{CheckKey, Probe, Redirects, ServiceKey};
-use hivemind_sections::internal::RouteExtension;
-use hivemind_sections::internal::{ServicesSize, check_services};
-use hivemind_sections::{CheckDefinition, Health, Instance, RouteOptions, ServiceRequestError};
+use hivemind_sections::catalog::{CheckKey, ServiceKey};
+use hivemind_sections::{Health, ServiceRequestError, ServicesSize};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
-use serde::{Deserialize, Serialize, Serializer};
-use serde_json::value::{RawValue, to_raw_value};
+use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 
+use super::instances_file::{EncodedInstances, InstancesFile};
+use super::last_valid_file::LastValidFile;
 use super::registrations::{Registrations, validate_check};
 use super::rollout_drains::RolloutDrains;
-use crate::file::{HostDefinition, HostFile, RouteDetails, ServiceDefinitions};
+use crate::file::{HostDefinition, ServiceDefinitions};
 use crate::health_checks::{Report, Reports};
 
 /// The instances that were registered with an id, with their checks and drains.
@@ -33,155 +31,6 @@ const REPORTS_FILE: &str = "host-reports.toml";
 const STATE_FILE: &str = "host-state.toml";
 /// The content of the host files when they were last valid.
 const LAST_VALID_FILE: &str = "host-last-valid.json";
-
-#[derive(Default, Deserialize)]
-struct InstancesFile {
-    instances: BTreeMap<String, Instance>,
-    checks: BTreeMap<String, CheckDefinition>,
-    /// Missing if the other fields say all. 0.1.1 ignores it. See [`has_only_released_options`].
-    #[serde(default)]
-    model: Option<ServiceDefinitions>,
-}
-
-impl InstancesFile {
-    fn new(services: &ServiceDefinitions) -> Self {
-        let instances = services
-            .entries
-            .iter()
-            .map(|entry| (entry.key().to_string(), entry.into()))
-            .collect();
-        let checks = services
-            .checks
-            .iter()
-            .map(|(key, check)| (key.id.clone(), CheckDefinition::of(key, check)))
-            .collect();
-        let file = InstancesFile {
-            instances,
-            checks,
-            model: None,
-        };
-        InstancesFile {
-            model: (file.services() != *services).then(|| services.clone()),
-            ..file
-        }
-    }
-
-    fn services(&self) -> ServiceDefinitions {
-        if let Some(model) = &self.model {
-            return model.clone();
-        }
-        let entries = self.instances.iter().map(|(id, instance)| {
-            Instance {
-                drain: None,
-                ..instance.clone()
-            }
-            .to_entry(id)
-        });
-        let checks = self.checks.iter().map(|(id, check)| {
-            (
-                CheckKey::with_id(id.clone(), &check.instance),
-                check.clone().into(),
-            )
-        });
-        ServiceDefinitions {
-            entries: entries.collect(),
-            checks: checks.collect(),
-        }
-    }
-}
-
-/// The JSON of instances or checks, by their ids.
-type Encoded = BTreeMap<String, Box<RawValue>>;
-
-/// Writes an [`InstancesFile`]. It keeps each part encoded, so that an addition encodes only the
-/// new ones.
-#[derive(Default, Serialize)]
-struct EncodedInstances {
-    instances: Encoded,
-    checks: Encoded,
-    #[serde(skip_serializing_if = "EncodedModel::is_redundant")]
-    model: EncodedModel,
-}
-
-#[derive(Default, Serialize)]
-struct EncodedModel {
-    #[serde(serialize_with = "as_list")]
-    entries: Encoded,
-    #[serde(serialize_with = "as_list")]
-    checks: Encoded,
-    #[serde(skip)]
-    is_needed: bool,
-}
-
-impl EncodedModel {
-    fn is_redundant(&self) -> bool {
-        !self.is_needed
-    }
-}
-
-fn as_list<S: Serializer>(parts: &Encoded, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(parts.values())
-}
-
-fn encode_part(part: &impl Serialize) -> Box<RawValue> {
-    to_raw_value(part).expect("services consist of strings, numbers and lists")
-}
-
-impl EncodedInstances {
-    fn new(registrations: &Registrations) -> Self {
-        EncodedInstances::default().and(&registrations.with_id, &registrations.drains)
-    }
-
-    fn and(mut self, added: &ServiceDefinitions, drains: &BTreeMap<ServiceKey, String>) -> Self {
-        let file = InstancesFile::new(added);
-        for (id, mut instance) in file.instances {
-            instance.drain = drains.get(&ServiceKey::Id(id.clone())).cloned();
-            self.instances.insert(id, encode_part(&instance));
-        }
-        self.checks.extend(
-            file.checks
-                .into_iter()
-                .map(|(id, check)| (id, encode_part(&check))),
-        );
-        self.model.entries.extend(
-            added
-                .entries
-                .iter()
-                .map(|entry| (entry.key().to_string(), encode_part(entry))),
-        );
-        self.model.checks.extend(
-            added
-                .checks
-                .iter()
-                .map(|check| (check.0.id.clone(), encode_part(check))),
-        );
-        self.model.is_needed |= file.model.is_some();
-        self
-    }
-
-    fn file(&self) -> (&'static str, Vec<u8>) {
-        (
-            INSTANCES_FILE,
-            serde_json::to_vec_pretty(self).expect("all parts are JSON"),
-        )
-    }
-}
-
-/// Whether 0.1.1 can run these instances with an id. Others need the feature `services-2`, which
-/// raises the format of the data directory.
-pub(super) fn has_only_released_options(services: &ServiceDefinitions) -> bool {
-    let mut services = services.clone();
-    // 0.1.1 has accepted these options on Consul's port, so they must also work during an upgrade.
-    for (_, check) in &mut services.checks {
-        check.failures_before_warning = 0;
-        if let Probe::Url(probe) = &mut check.probe {
-            probe.redirects = Redirects::Pass;
-            probe.server_name = None;
-        }
-    }
-    !services.checks.iter().any(|(_, check)| check.is_grpc())
-        && InstancesFile::new(&services).model.is_none()
-}
 
 /// The content of [`STATE_FILE`], and of [`REPORTS_FILE`].
 #[derive(Default, Serialize, Deserialize)]
@@ -274,48 +123,15 @@ fn registered_check_text(key: &CheckKey) -> String {
     format!("{}:0", key.id)
 }
 
-#[derive(Serialize, Deserialize)]
-struct LastValidFile {
-    #[serde(flatten)]
-    file: HostFile,
-    /// Missing in a file of 0.1.1.
-    #[serde(default)]
-    model: Option<ServiceDefinitions>,
-    /// They are not in `model`, from which 0.1.4 would publish them for DNS after a downgrade.
-    #[serde(default, skip_serializing_if = "ServiceDefinitions::is_empty")]
-    workers: ServiceDefinitions,
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    near_routes: BTreeSet<usize>,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    route_options: BTreeMap<usize, RouteOptions>,
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    route_extensions: BTreeMap<usize, RouteExtension>,
-}
-
 /// The content of the host files when they were last valid. `None` if that is not known.
 pub(crate) fn read_last_valid(folder: &Path) -> Option<HostDefinition> {
     let path = folder.join(LAST_VALID_FILE);
-    let stored = read(&path, |text| serde_json::from_str(text)).unwrap_or_else(|error| {
-        log_unreadable(&path, &*error);
-        None
-    });
-    let LastValidFile {
-        file,
-        model,
-        workers,
-        near_routes,
-        route_options,
-        route_extensions,
-    } = stored?;
-    let route_details = RouteDetails {
-        near: near_routes,
-        options: route_options,
-        extensions: route_extensions,
-    };
-    Some(match model {
-        Some(services) => HostDefinition::new(file, services.and(&workers), route_details),
-        None => file.into(),
-    })
+    let stored: Option<LastValidFile> = read(&path, |text| serde_json::from_str(text))
+        .unwrap_or_else(|error| {
+            log_unreadable(&path, &*error);
+            None
+        });
+    stored.map(HostDefinition::from)
 }
 
 /// The files in the data directory. Without a directory, nothing is stored.
@@ -356,19 +172,17 @@ pub(super) fn log_unreadable(path: &Path, error: &(dyn Error + 'static)) {
 
 fn read_instances(path: &Path) -> Result<Registrations, Box<dyn Error>> {
     let file: InstancesFile = read(path, |text| serde_json::from_str(text))?;
-    let services = file.services();
+    let (services, drains) = file.decode()?;
     services
         .checks
         .iter()
         .try_for_each(|(key, check)| validate_check(key, check))?;
-    check_services(&services.without_results(), ServicesSize::FOR_HOST_FILES)?;
-    let drains = file
-        .instances
-        .into_iter()
-        .filter_map(|(id, instance)| Some((ServiceKey::Id(id), instance.drain?)));
+    services
+        .without_results()
+        .check_size(ServicesSize::FOR_HOST_FILES)?;
     Ok(Registrations {
         with_id: Arc::new(services),
-        drains: drains.collect(),
+        drains,
         ..Registrations::default()
     })
 }
@@ -416,9 +230,10 @@ impl Store {
                     .map(|report| (key.clone(), report.into_report())),
             );
         }
-        let files = state_files(&registrations, &reports)
-            .into_iter()
-            .chain([EncodedInstances::new(&registrations).file()]);
+        let files = state_files(&registrations, &reports).into_iter().chain([(
+            INSTANCES_FILE,
+            EncodedInstances::new(&registrations).to_bytes(),
+        )]);
         store.written = files.map(|(name, bytes)| (name, hash(&[&bytes]))).collect();
         (store, registrations, reports)
     }
@@ -445,7 +260,7 @@ impl Store {
             (Some(encoded), Some(added)) => encoded.and(added, &registrations.drains),
             _ => EncodedInstances::new(registrations),
         };
-        self.replace(encoded.file()).await?;
+        self.replace((INSTANCES_FILE, encoded.to_bytes())).await?;
         self.save_reports(registrations, reports).await?;
         self.encoded = Some(encoded);
         Ok(())
@@ -478,16 +293,7 @@ impl Store {
     /// Saves the content of the host files, so that health checks and `drain` also work after a
     /// restart if a file has an error then.
     pub(super) async fn save_last_valid(&mut self, host: &HostDefinition) {
-        let mut services = host.services.clone();
-        let workers = services.take_workers();
-        let file = LastValidFile {
-            file: host.file.clone(),
-            model: Some(services),
-            workers,
-            near_routes: host.route_details.near.clone(),
-            route_options: host.route_details.options.clone(),
-            route_extensions: host.route_details.extensions.clone(),
-        };
+        let file = LastValidFile::from(host.clone());
         let bytes =
             serde_json::to_vec(&file).expect("a host consists of strings, numbers and lists");
         if let Err(error) = self.replace((LAST_VALID_FILE, bytes)).await {

@@ -28,7 +28,7 @@ use self::scan::{FilesToRead, Scan, Scanner};
 use self::symlinks::Symlinks;
 use crate::file::{FileProblem, HostFileError, HostFileRules};
 use crate::file_content::is_host_file;
-use crate::folder_change::{FolderChange, FolderUpdate};
+use crate::folder_change::FolderUpdate;
 use crate::host_set::HostSet;
 use crate::merged_files::MergedHost;
 
@@ -97,20 +97,6 @@ impl FolderWatch {
     ///
     /// # Errors
     /// The directory cannot be read. Nothing was started.
-    pub async fn start(
-        folder: &Path,
-        rules: HostFileRules,
-    ) -> Result<(FolderWatch, FolderChange), WatchError> {
-        Self::start_updates(folder, rules)
-            .await
-            .map(|(watch, first)| (watch, first.convert()))
-    }
-
-    /// Like [`start`](Self::start), with all options of services. Continue with
-    /// [`next_update`](Self::next_update).
-    ///
-    /// # Errors
-    /// The directory cannot be read. Nothing was started.
     pub async fn start_updates(
         folder: &Path,
         rules: HostFileRules,
@@ -118,23 +104,11 @@ impl FolderWatch {
         Self::start_with(folder, Hosts::Separate(HostSet::new(rules))).await
     }
 
-    /// Like [`start`](Self::start), but all files together describe the one host `name`.
+    /// Like [`start_updates`](Self::start_updates), but all files together describe one host.
     ///
     /// # Errors
-    /// The directory cannot be read. Nothing was started.
-    pub async fn start_merged(
-        folder: &Path,
-        name: NodeName,
-        rules: HostFileRules,
-    ) -> Result<(FolderWatch, FolderChange), WatchError> {
-        Self::start_host(folder, MergedHost::new(name, rules))
-            .await
-            .map(|(watch, first)| (watch, first.convert()))
-    }
-
-    /// Like [`start_merged`](Self::start_merged), for a host that may have files outside the
-    /// directory.
-    pub(crate) async fn start_host(
+    /// The path of the directory is not valid.
+    pub async fn start_host(
         folder: &Path,
         host: MergedHost,
     ) -> Result<(FolderWatch, FolderUpdate), WatchError> {
@@ -179,7 +153,7 @@ impl FolderWatch {
         };
         let (sender, changes) = mpsc::channel(CHANGES_CAPACITY);
         let (calls_in, calls) = mpsc::channel(CHANGES_CAPACITY);
-        // Not supervised here: if it fails, `next` says so, and the role starts a new watch.
+        // Not supervised here: if it fails, `next_update` says so, and the role starts a new watch.
         let task = tokio::spawn(run(watched, reader, sender, calls));
         Ok((
             FolderWatch {
@@ -195,11 +169,6 @@ impl FolderWatch {
 
     /// Waits for the next change, which is never empty. Returns `None` only if the watching task
     /// failed. Cancel safe.
-    pub async fn next(&mut self) -> Option<FolderChange> {
-        self.next_update().await.map(FolderUpdate::convert)
-    }
-
-    /// Like [`next`](Self::next), with all options of services.
     pub async fn next_update(&mut self) -> Option<FolderUpdate> {
         match self.received.pop_front() {
             Some(update) => Some(update),

@@ -1,7 +1,7 @@
 //! Keeps the [guards](crate::guards) of a server name in force if no winning route has them, and gives
 //! its certificate to all its paths.
 
-use hivemind_sections::internal::Guard;
+use hivemind_sections::Guard;
 use hivemind_types::internal::ProblemSeverity;
 
 use super::ownership::RouteChooser;

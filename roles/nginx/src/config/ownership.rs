@@ -10,7 +10,7 @@
 
 use std::collections::HashMap;
 
-use hivemind_sections::internal::{Guard, Moment, RouteUse, UseRecord};
+use hivemind_sections::{Guard, Moment, RouteUse, UseRecord};
 
 use super::advice::{Conflict, SharingAdvice};
 use crate::claim::{Claim, Standing};

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use hivemind_sections::internal::is_server_name_of;
+use hivemind_sections::is_server_name_of;
 use serde::Serialize;
 
 use super::https_rules::{HttpsRule, challenge_route, https_rules};

@@ -3,13 +3,12 @@
 //! **A server name belongs to its first host, and to each host whose route for it has been in use.**
 //! If `publishers` has a rule for the name, it belongs to the hosts of that rule.
 //!
-//! All proxies decide alike, from the [history](hivemind_sections::internal::RouteHistory) that each
+//! All proxies decide alike, from the [history](hivemind_sections::RouteHistory) that each
 //! host publishes. A record in it says that a proxy has used a route, and outlives the first host.
 
 use std::collections::{BTreeMap, HashSet};
 
-use hivemind_sections::PublisherRules;
-use hivemind_sections::internal::{Guard, Moment};
+use hivemind_sections::{Guard, Moment, PublisherRules};
 use hivemind_types::ids::NodeName;
 
 use super::advice::absolute;

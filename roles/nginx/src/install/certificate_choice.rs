@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_sections::internal::{
+use hivemind_sections::{
     AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, why_not_ordered,
 };
 use hivemind_types::internal::{ProblemSeverity, Symptom};

@@ -7,9 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
-use hivemind_base::atomic_file;
-use hivemind_sections::internal::{AutomaticCertificates, IssuedCertificate};
-use hivemind_types::text_file;
+use hivemind_base::{atomic_file, text_file};
+use hivemind_sections::{AutomaticCertificates, IssuedCertificate};
 use x509_parser::certificate::Validity;
 use x509_parser::pem::parse_x509_pem;
 use x509_parser::time::ASN1Time;

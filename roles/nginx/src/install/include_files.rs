@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Component, Path, PathBuf};
 use std::{fs, io};
 
-use hivemind_types::text_file;
+use hivemind_base::text_file;
 
 use super::main_file::matching_files;
 use super::{InstallFiles, sandbox};

@@ -6,15 +6,10 @@
 //! port. HTTPS is tried again when these change.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::net::SocketAddr;
 
-use hivemind_base::net::internal::open_tcp_tables;
-use hivemind_base::net::tcp_table::parse_entry;
+use hivemind_base::net::SocketDiag;
 
-/// The state of a listening socket in the kernel's tables.
-const LISTEN: &str = "0A";
-const INODE_COLUMN: usize = 9;
 const COMMENT_START: &str = "# HTTPS is off while these sockets listen:";
 
 /// The sockets that listen on the ports for HTTPS.
@@ -25,23 +20,15 @@ pub(crate) struct TakenPort {
 }
 
 impl TakenPort {
-    /// `None` if the ports of these addresses are free, or if the tables cannot be read.
+    /// `None` if the ports of these addresses are free, or if the sockets cannot be listed.
     pub(crate) fn find(addresses: &[SocketAddr]) -> Option<Self> {
-        let tables = open_tcp_tables().and_then(io::read_to_string).ok()?;
+        let listeners = SocketDiag::open().ok()?.listeners().ok()?;
         let mut taken = TakenPort::default();
-        for line in tables.lines() {
-            let Some(socket) = parse_entry(line) else {
-                continue;
-            };
-            if socket.state == LISTEN
-                && addresses
-                    .iter()
-                    .any(|address| address.port() == socket.local.port())
-            {
-                taken.ports.insert(socket.local.port());
-                taken
-                    .inodes
-                    .insert(line.split_whitespace().nth(INODE_COLUMN)?.parse().ok()?);
+        for socket in listeners {
+            let port = socket.local.port();
+            if addresses.iter().any(|address| address.port() == port) {
+                taken.ports.insert(port);
+                taken.inodes.insert(socket.inode);
             }
         }
         if taken.ports.is_empty() {
@@ -53,7 +40,6 @@ impl TakenPort {
 
     /// The conflict that a configuration names, if it still exists.
     pub(crate) fn remembered_in(config: &str, addresses: &[SocketAddr]) -> Option<Self> {
-        // The tables of a busy proxy are long.
         if !config.contains(COMMENT_START) {
             return None;
         }

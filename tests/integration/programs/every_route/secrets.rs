@@ -3,8 +3,8 @@
 use std::fs;
 
 use hivemind_sections::ShownUrl;
+use hivemind_test_support::blocking_http;
 use hivemind_test_support::web_hook_receiver::Receiver;
-use hivemind_test_support::{blocking_http, wait};
 use serde_json::{Value, json};
 
 use super::{Route, Site};
@@ -140,41 +140,5 @@ async fn no_route_and_no_log_shows_the_secrets_in_urls() {
         .await
         .status,
         400
-    );
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn the_query_leaves_the_record_of_a_hook_when_no_older_node_can_deliver_it() {
-    let mut site = Site::start(&["--hold-features"]);
-    let mut receiver =
-        Receiver::start(|_| Some("HTTP/1.1 204 No Content\r\n\r\n".to_owned())).await;
-    site.fill_registry(&format!("http://{}/?{MARKER}", receiver.at));
-    let table = || {
-        blocking_http::json::<serde_json::Value>(site.at, "/api/v1/kv?table=registry")
-            .unwrap()
-            .to_string()
-    };
-    assert!(table().contains(MARKER));
-    assert!(
-        !site
-            .send_as(None, "GET", "/app/dm/web-hooks", "")
-            .await
-            .success()
-            .contains(MARKER)
-    );
-    for feature in ["records-2", "sessions", "records-3"] {
-        site.tool(&format!("features release {feature}"));
-        site.tool(&format!("features enable {feature} --yes"));
-    }
-    wait::until(table, || {
-        (table().matches("?***").count() == 2).then_some(())
-    });
-    site.tool("app set dm 1");
-    assert!(
-        receiver
-            .next()
-            .await
-            .headers
-            .starts_with(&format!("POST /?{MARKER} "))
     );
 }

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, NodeName, Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
-use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_records::{Page, Written, requests};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome};
@@ -80,11 +80,11 @@ pub trait ClusterHarness: Sized {
     fn read(&mut self, name: &str) -> Position;
 
     /// Changes the region `global` at a node.
-    fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult;
+    fn change_region(&mut self, name: &str, write: requests::Write) -> Written;
 
     /// Asks the region `global` at a node. The response includes everything that was acknowledged
     /// before.
-    fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer;
+    fn ask_region(&mut self, name: &str, query: requests::Newest) -> Page;
 
     /// Returns the views of all running nodes that have one.
     fn views(&self) -> ViewsByName;

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeName, Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
-use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_client::internal::Requests as _;
+use hivemind_records::{Page, Written, requests};
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -309,19 +310,19 @@ impl ClusterHarness for RealCluster {
         read.unwrap_or_else(|error| panic!("{name} does not read: {error}"))
     }
 
-    fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult {
+    fn change_region(&mut self, name: &str, write: requests::Write) -> Written {
         let region = self.handle(name).region("global");
         let changed = self.run_with_timeout(
             &format!("{name} has changed the region"),
             Duration::ZERO,
-            region.change(&command),
+            region.propose(write),
         );
         changed.unwrap_or_else(|error| panic!("{name} does not change the region: {error}"))
     }
 
-    fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer {
+    fn ask_region(&mut self, name: &str, query: requests::Newest) -> Page {
         let region = self.handle(name).region("global");
-        let asking = region.ask(&query, Consistency::Latest);
+        let asking = region.read(query, Consistency::Latest);
         let answer = self.run_with_timeout(
             &format!("{name} has an answer of the region"),
             Duration::ZERO,

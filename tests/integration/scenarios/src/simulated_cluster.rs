@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use hivemind_core::ids::{Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
-use hivemind_core::regions::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_sim::RegionRequest;
+use hivemind_records::{Page, Request as _, Written, requests};
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::command::{Outcome};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -165,14 +166,16 @@ impl ClusterHarness for SimulatedCluster {
         self.run("read", |cluster| cluster.read(name))
     }
 
-    fn change_region(&mut self, name: &str, command: RegionCommand) -> RegionResult {
-        self.run("change the region", |cluster| {
-            cluster.change_region(name, command)
-        })
-    }
+    fn change_region(&mut self, name: &str, write: requests::Write) -> Written {
+        let request = RegionRequest::Change(write.into());
+let reply = self.run("change the region", |cluster| cluster.use_region(name, &request));
+requests::Write::typed_reply(reply.expect("the region accepts the write")).expect("the reply to a write")
+}
 
-    fn ask_region(&mut self, name: &str, query: RegionQuery) -> RegionAnswer {
-        self.run("ask the region", |cluster| cluster.ask_region(name, query))
+fn ask_region(&mut self, name: &str, query: requests::Newest) -> Page {
+        let request = RegionRequest::Ask { query: query.into(), is_linearizable: true };
+let reply = self.run("ask the region", |cluster| cluster.use_region(name, &request));
+requests::Newest::typed_reply(reply.expect("the region accepts the query")).expect("a page")
     }
 
     fn views(&self) -> ViewsByName {

@@ -5,8 +5,7 @@ use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::view::View;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::SignedConfig;
-use hivemind_sections::internal::{PortProbes, PortState};
-use hivemind_sections::{Section as _, ServiceSection};
+use hivemind_sections::{PortProbes, PortState, Section as _, ServiceSection};
 use imbl::ordmap::DiffItem;
 
 use super::{CheckContext, EventHistory, Invariant, PerSlot, Violation};

@@ -561,9 +561,7 @@ pub(crate) fn ask(region: &Region, query: &Query) -> Result<RegionReply, ReadErr
 }
 
 fn encoded_answer(region: &Region, query: &Query) -> Result<Vec<u8>, ReadError> {
-    // The trait `ReplicatedData` is released, so it takes a query in the released shape.
-    let mut query = released::first_query(query.clone()).expect("the first release has the query");
-    let answer = region.try_answer(&mut query, false, &Access::FULL)?;
+    let answer = region.try_answer(&mut query.clone(), false, &Access::FULL)?;
     Ok(answer.expect("a query that must not wait has an answer"))
 }
 

@@ -13,8 +13,7 @@ use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::site::SiteName;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_sections::internal::RemoteServices;
-use hivemind_sections::{HostSection, IntoSections as _};
+use hivemind_sections::{HostSection, IntoSections as _, RemoteServices};
 
 use super::sites::{DATA_CENTRE_LINK, SHIP_LINK};
 use super::{ScenarioRun, node_name};

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use hivemind_sections::internal::ProbeSchedule;
+use hivemind_sections::ProbeSchedule;
 
 use super::{START_INTERVAL, ScenarioRun};
 use crate::checkers::{Invariant, Violation};

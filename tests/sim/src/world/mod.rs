@@ -459,7 +459,7 @@ impl World {
     pub fn report_ports(
         &mut self,
         slot: Slot,
-        probes: hivemind_sections::internal::PortProbes,
+        probes: hivemind_sections::PortProbes,
     ) -> Result<(), Violation> {
         self.handle_input(slot, MachineInput::PortsTried(Arc::new(probes)), None)
     }

@@ -2,7 +2,7 @@
 
 use hivemind_core::machine::MachineInput;
 use hivemind_core::wire::site::SiteName;
-use hivemind_sections::internal::RemoteServices;
+use hivemind_sections::RemoteServices;
 
 use super::World;
 use crate::bandwidth::SlowLink;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hivemind_core::injected_bug::InjectedBug;
 use hivemind_core::settings::Settings;
-use hivemind_sections::internal::{HostProbes, PortProbes, PortState};
+use hivemind_sections::{HostProbes, PortProbes, PortState};
 use hivemind_sim::checkers::Invariant;
 use hivemind_sim::cluster::{SimCluster, SimClusterError};
 

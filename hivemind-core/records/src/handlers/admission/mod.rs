@@ -26,7 +26,7 @@ use crate::request::limits::{MAX_AUTHOR_BYTES, author_of_reader};
 use crate::request::retry::RequestStep;
 use crate::request::runs::TurnChange;
 use crate::request::transaction::Transaction;
-use crate::request::{NeededRight, Operation, Refusal, Rules, wire};
+use crate::request::{NeededRight, Operation, Refusal, wire};
 use crate::state::blobs;
 use crate::state::data::RegionData;
 
@@ -151,12 +151,8 @@ impl<'a> Admission<'a> {
     pub(crate) fn admit(&self, operation: &Operation) -> Result<(), GroupOutcome> {
         let streams = &self.data.streams;
         let access = self.access;
-        // All voters must be able to decode it. The rules of the region stand for the features that
-        // have added them.
-        let is_enabled =
-            |feature: &&str| Rules::of(feature).is_some() || access.has_feature(feature);
-        if operation.rules() > streams.rules() || !operation.features().iter().all(is_enabled) {
-            return Err(GroupOutcome::Invalid);
+        if operation.rules() > streams.rules() {
+return Err(GroupOutcome::Invalid);
         }
         consul_switch::check_operation(operation, access).map_err(denied)?;
         check_stream_access(streams, operation, access).map_err(denied)?;
@@ -221,7 +217,7 @@ impl<'a> Admission<'a> {
             Operation::SaveAnswer { request, .. } => {
                 request.check_answer_access(access).map_err(denied)
             }
-            // Voters of earlier versions could not decode a consumer with the reserved name.
+            
             Operation::ConfigureConsumer {
                 stream, consumer, ..
             }
@@ -401,7 +397,7 @@ impl<'a> Admission<'a> {
                 batch.events[0].body = vec![0; piece.size as usize].into();
                 self.admit(&Operation::WriteQueued { batch })
             }
-            // Voters of earlier versions could not decode these names.
+            // These tables are built in.
             Operation::WriteQueued { batch }
                 if [CHUNKS_TABLE, ACME_TABLE].contains(&batch.stream.as_str()) =>
             {
@@ -417,7 +413,7 @@ impl<'a> Admission<'a> {
             }
             Operation::WriteQueued { batch } => {
                 let access = &access.for_queue();
-                batch.check_sendable(access).map_err(denied)?;
+                batch.check(access).map_err(denied)?;
                 Admission { access, ..*self }.admit(&batch.to_write())
             }
             Operation::ReportQueue { host, .. } | Operation::ReportQueueCredential { host, .. } => {

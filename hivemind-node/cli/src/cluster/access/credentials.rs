@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    ChangedCredential, Credential, CredentialDetail, CredentialDetails, CredentialOptions,
-    CredentialRights, LifetimeBody, NewCredential, RevokeResult, Right, RotationBody, WithDetail,
+    ChangedCredential, Credential, CredentialBody, CredentialDetail, CredentialRights, Credentials,
+    LifetimeBody, NewCredential, RevokeResult, Right, RotationBody,
 };
 use hivemind_client::ApiRequest;
 use hivemind_core::duration_text;
@@ -156,7 +156,7 @@ pub(crate) async fn run(
         } => set(client, id, *right, grants, *ttl, printer).await,
         CredentialSubcommand::Rotate { id, overlap } => rotate(client, id, *overlap, printer).await,
         CredentialSubcommand::List => {
-            let all: CredentialDetails = client.get("/api/v1/credentials").await?;
+            let all: Credentials = client.get("/api/v1/credentials").await?;
             note_missing_uses(&all, printer);
             printer.data(&all, |all| credential_table(&all.credentials))
         }
@@ -171,9 +171,9 @@ pub(crate) async fn run(
     }
 }
 
-fn note_missing_uses(all: &CredentialDetails, printer: &Printer) {
+fn note_missing_uses(all: &Credentials, printer: &Printer) {
     if !all.uses_complete {
-        printer.note("uses on other hosts may be missing: they need the feature credentials-2, and a voter that answers");
+        printer.note("uses on other hosts may be missing: no voter answers");
     }
 }
 
@@ -184,27 +184,28 @@ async fn create(client: &ApiClient, args: &CreateArgs, printer: &Printer) -> Res
         .map(right_name)
         .or(grants.first().map(String::as_str))
         .unwrap_or("monitoring");
-    let mut body = CredentialOptions::default();
-    body.label = args
-        .label
-        .as_ref()
-        .map_or(default_label, Label::as_str)
-        .to_owned();
-    body.right = args.right;
-    body.grants = (args.no_grants || !grants.is_empty()).then_some(grants);
-    body.monitoring = args.monitoring;
-    body.ttl_s = args.ttl.and_then(|ttl| ttl.0);
-    body.secret = args.secret_file.as_deref().map(read_secret).transpose()?;
+    let body = CredentialBody {
+        label: args
+            .label
+            .as_ref()
+            .map_or(default_label, Label::as_str)
+            .to_owned(),
+        right: args.right,
+        grants: (args.no_grants || !grants.is_empty()).then_some(grants),
+        monitoring: args.monitoring,
+        ttl_s: args.ttl.and_then(|ttl| ttl.0),
+        secret: args.secret_file.as_deref().map(read_secret).transpose()?,
+    };
     if args.ensure.is_on {
         return ensure(client, args, &body, printer).await;
     }
-    let new: WithDetail<NewCredential> = client.post("/api/v1/credentials", &body).await?;
+    let new: NewCredential = client.post("/api/v1/credentials", &body).await?;
     print_secret(&new, printer)?;
     // The credential exists by now, so a failed read must not fail the command.
     let namesakes = with_label(client, &body.label).await.unwrap_or_default();
     if let Some(other) = namesakes
         .iter()
-        .find(|other| !other.expired && other.credential.id != new.result.id)
+        .find(|other| !other.expired && other.credential.id != new.id)
     {
         let Credential { id, label, .. } = &other.credential;
         printer.note(&format!(
@@ -229,7 +230,7 @@ async fn with_label(client: &ApiClient, label: &str) -> Result<Vec<CredentialDet
 async fn ensure(
     client: &ApiClient,
     args: &CreateArgs,
-    body: &CredentialOptions,
+    body: &CredentialBody,
     printer: &Printer,
 ) -> Result<(), CliError> {
     if args.label.is_none() {
@@ -293,7 +294,7 @@ async fn ensure(
 async fn plan(
     client: &ApiClient,
     args: &CreateArgs,
-    body: &CredentialOptions,
+    body: &CredentialBody,
     file: Option<&SecretFile>,
 ) -> Result<Plan, CliError> {
     let label = &body.label;
@@ -352,14 +353,14 @@ async fn owner_of_secret(client: &ApiClient, file: &Path) -> Result<Option<Strin
         .await?
         .credentials
         .into_iter()
-        .find(|found| !found.expired && has_secret(found, &secret) == Some(true));
+        .find(|found| !found.expired && has_secret(found, &secret));
     Ok(owner.map(|found| found.credential.label))
 }
 
 fn plan_changes(
     plan: &mut Plan,
     found: &CredentialDetail,
-    body: &CredentialOptions,
+    body: &CredentialBody,
     ttl: Option<Ttl>,
 ) -> Result<(), CliError> {
     let Credential {
@@ -377,7 +378,7 @@ fn plan_changes(
     if body
         .secret
         .as_ref()
-        .is_some_and(|secret| has_secret(found, secret) == Some(false))
+        .is_some_and(|secret| !has_secret(found, secret))
     {
         return Err(plan.refusal(
             "it has another secret than the file. Delete it first, or choose another label",
@@ -420,28 +421,18 @@ fn plan_changes(
             &CredentialRights {
                 right: body.right,
                 grants: wanted_grants,
+                no_right: false,
             },
         );
     }
-    // Version 0.1.2 does not tell the length of a TTL.
-    let is_comparable = found.ttl_s.is_some() || found.expires_ms.is_none() || body.ttl_s.is_none();
-    if !is_comparable || (body.secret.is_some() && found.fingerprint.is_none()) {
-        plan.warn(format!(
-            "warning: the node is too old to compare the TTL and the secret of {label}; upgrade it"
-        ));
-    }
-    let lifetime = found.ttl_s.or(found
-        .expires_ms
-        .map(|end| end.saturating_sub(wall_time().0) / 1000));
     let show = |ttl: &Option<u64>| {
         ttl.map_or_else(
             || "never".to_owned(),
             |seconds| duration_text::format(Duration::from_secs(seconds)),
         )
     };
-    if is_comparable && plan.compare("ttl", Some(lifetime), ttl.map(|ttl| ttl.0), show) {
-        let mut renewal = LifetimeBody::default();
-        renewal.ttl_s = body.ttl_s;
+    if plan.compare("ttl", Some(found.ttl_s), ttl.map(|ttl| ttl.0), show) {
+        let renewal = LifetimeBody { ttl_s: body.ttl_s };
         plan.post(format!("/api/v1/credentials/{id}/lifetime"), &renewal);
     }
     Ok(())
@@ -456,8 +447,9 @@ async fn rotate(
     let id = find(latest(client).await?, id_prefix, Purpose::Change)?
         .credential
         .id;
-    let mut body = RotationBody::default();
-    body.overlap_s = Some(overlap_s);
+    let body = RotationBody {
+        overlap_s: Some(overlap_s),
+    };
     print_secret(
         &client
             .post(&format!("/api/v1/credentials/{id}/rotate"), &body)
@@ -467,15 +459,15 @@ async fn rotate(
 }
 
 /// Standard output gets only the secret.
-fn print_secret(new: &WithDetail<NewCredential>, printer: &Printer) -> Result<(), CliError> {
-    printer.secret(new, |new| format!("{}\n", new.result.secret))?;
+fn print_secret(new: &NewCredential, printer: &Printer) -> Result<(), CliError> {
+    printer.secret(new, |new| format!("{}\n", new.secret))?;
     note_abilities(new.detail.as_ref(), printer);
     printer.note("store it in a file that only its user can read, and pass the file with --credential-file; it cannot be shown again");
-    note_unconfirmed(&new.result.unconfirmed, printer);
+    note_unconfirmed(&new.unconfirmed, printer);
     Ok(())
 }
 
-/// A node with an older version sends no detail.
+/// A credential that was revoked meanwhile has no detail.
 fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
     if let Some(detail) = detail {
         for line in &in_plain_words(detail) {
@@ -484,18 +476,14 @@ fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
     }
 }
 
-async fn latest(client: &ApiClient) -> Result<CredentialDetails, CliError> {
+async fn latest(client: &ApiClient) -> Result<Credentials, CliError> {
     client
         .get("/api/v1/credentials?consistency=linearizable")
         .await
 }
 
 /// Finds a credential by its label or the beginning of its id.
-fn find(
-    all: CredentialDetails,
-    id_prefix: &str,
-    purpose: Purpose,
-) -> Result<CredentialDetail, CliError> {
+fn find(all: Credentials, id_prefix: &str, purpose: Purpose) -> Result<CredentialDetail, CliError> {
     let mut credentials = all.credentials;
     // Expired credentials must not make the label of their successor ambiguous.
     if credentials
@@ -533,14 +521,13 @@ async fn set(
     }
     let known = find(latest(client).await?, id_prefix, Purpose::Change)?.credential;
     let Credential { id, label, .. } = &known;
-    let changed: WithDetail<ChangedCredential> = if let Some(ttl) = ttl {
-        let mut body = LifetimeBody::default();
-        body.ttl_s = ttl.0;
+    let changed: ChangedCredential = if let Some(ttl) = ttl {
+        let body = LifetimeBody { ttl_s: ttl.0 };
         client
             .post(&format!("/api/v1/credentials/{id}/lifetime"), &body)
             .await?
     } else {
-        // A voter with an older version would keep the grants of the former permission.
+        // A voter of version 0.1.5 would keep the grants of the former permission.
         let mut grants = changes.remove_from(&known.grants, label)?;
         if right.is_some() {
             let remaining = Credential {
@@ -553,12 +540,13 @@ async fn set(
         let body = CredentialRights {
             right,
             grants: (!changes.is_empty() || grants != known.grants).then_some(grants),
+            no_right: false,
         };
         client
             .post(&format!("/api/v1/credentials/{id}/permissions"), &body)
             .await?
     };
-    let Credential { right, grants, .. } = &changed.result.credential;
+    let Credential { right, grants, .. } = &changed.credential;
     let news = if ttl.is_some() {
         "a new lifetime".to_owned()
     } else {
@@ -566,7 +554,7 @@ async fn set(
     };
     printer.result(&changed, |_| format!("{label} now has {news}\n"))?;
     note_abilities(changed.detail.as_ref(), printer);
-    note_unconfirmed(&changed.result.unconfirmed, printer);
+    note_unconfirmed(&changed.unconfirmed, printer);
     warn_of_fork(client, printer).await;
     Ok(())
 }

@@ -99,7 +99,7 @@ fn describe(record: &Record, id: &str, label: &str) -> Option<String> {
     }
 }
 
-/// Sessions from before the feature `records-3` have no owner, so they stay.
+/// Sessions without an owner stay.
 async fn sessions(client: &ApiClient, label: &str) -> Result<Vec<String>, CliError> {
     let mut lines = Vec::new();
     for region in client.get::<Regions>("/api/v1/regions").await?.regions {

@@ -26,13 +26,13 @@ pub(super) fn read_secret(file: &Path) -> Result<AdoptedSecret, CliError> {
     AdoptedSecret::try_from(text.trim().to_owned()).map_err(|reason| unusable(reason.to_owned()))
 }
 
-/// Whether this is the present secret of a credential. `None` if the node is too old to tell.
-pub(super) fn has_secret(detail: &CredentialDetail, secret: &AdoptedSecret) -> Option<bool> {
+/// Whether this is the present secret of a credential.
+pub(super) fn has_secret(detail: &CredentialDetail, secret: &AdoptedSecret) -> bool {
     let fingerprint = CredentialSecret::fingerprint(
         &detail.credential.id,
         &CredentialSecret::hash_of(secret.as_str()),
     );
-    Some(*detail.fingerprint.as_ref()? == fingerprint)
+    detail.fingerprint == Some(fingerprint)
 }
 
 /// Whether standard output looks like `> FILE`. A log is appended to or also has the errors, and a
@@ -102,21 +102,16 @@ impl SecretFile {
     /// existing credential.
     pub(super) fn check(&self, existing: &CredentialDetail) -> Result<Option<String>, CliError> {
         if self.proposal.exists() {
-            match has_secret(existing, &read_secret(&self.proposal)?) {
-                Some(true) => self.confirm()?,
+            if has_secret(existing, &read_secret(&self.proposal)?) {
+                self.confirm()?;
+            } else {
                 // A run on another machine was faster.
-                Some(false) => atomic_file::remove(&self.proposal)
-                    .map_err(|error| unwritable(&self.path, &error))?,
-                None => {
-                    return Ok(Some(format!(
-                        "the node is too old to tell whether {} has the secret",
-                        self.proposal.display()
-                    )));
-                }
+                atomic_file::remove(&self.proposal)
+                    .map_err(|error| unwritable(&self.path, &error))?;
             }
         }
         Ok(match read_secret(&self.path) {
-            Ok(secret) if has_secret(existing, &secret) == Some(false) => {
+            Ok(secret) if !has_secret(existing, &secret) => {
                 Some(format!("{} has another secret", self.path.display()))
             }
             Ok(_) => None,

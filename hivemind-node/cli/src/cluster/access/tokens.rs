@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::{
-    LocatedMembers, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody,
-    TokenDetails, TokenOptions,
+    Members, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
 };
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
@@ -114,10 +113,10 @@ pub(crate) async fn run(
 ) -> Result<(), CliError> {
     match subcommand {
         TokenSubcommand::Create(args) => create(client, args, printer).await,
-        TokenSubcommand::List => printer.data(
-            &client.get::<TokenDetails>("/api/v1/tokens").await?,
-            |tokens| token_table(&tokens.tokens),
-        ),
+        TokenSubcommand::List => printer
+            .data(&client.get::<Tokens>("/api/v1/tokens").await?, |tokens| {
+                token_table(&tokens.tokens)
+            }),
         TokenSubcommand::Show { id } => printer
             .data(&find(client, id, Purpose::Show).await?, |token| {
                 token_table(std::slice::from_ref(token))
@@ -165,7 +164,7 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
             .as_ref()
             .map(|kinds| kinds.iter().map(ToString::to_string).collect())
     };
-    let mut body = TokenOptions::from(TokenBody {
+    let body = TokenBody {
         label: args.label.to_string(),
         roles,
         publishes: kinds(&args.publishes),
@@ -175,10 +174,10 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
             .filter(|grants: &Vec<_>| !grants.is_empty()),
         ttl_s: whole_seconds(args.ttl),
         uses: args.uses,
-    });
-    body.ephemeral = args.ephemeral;
-    body.site = args.site.as_ref().map(ToString::to_string);
-    body.forget_after_s = args.forget_after.map(whole_seconds);
+        ephemeral: args.ephemeral,
+        forget_after_s: args.forget_after.map(whole_seconds),
+        site: args.site.as_ref().map(ToString::to_string),
+    };
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;
     printer.secret(&token, |token| format!("{}\n", token.token))?;
     let nodes = if args.uses == 1 {
@@ -217,11 +216,10 @@ async fn duplicate_warning(client: &ApiClient, label: &str, new_id: &str) -> Opt
     if label == DEFAULT_LABEL {
         return None;
     }
-    let TokenDetails { tokens, .. } = client.get("/api/v1/tokens").await.ok()?;
+    let Tokens { tokens } = client.get("/api/v1/tokens").await.ok()?;
     let now = wall_time().0;
     let mut usable = tokens
         .iter()
-        .map(|token| &token.item)
         .filter(|token| token.uses_left > 0 && token.expires_ms > now);
     let other = usable.find(|token| token.label == label && token.id != new_id)?;
     Some(format!(
@@ -303,7 +301,7 @@ pub(crate) async fn new_site_warning(
     advice: &str,
 ) -> Result<Option<String>, CliError> {
     let Some(site) = site else { return Ok(None) };
-    let members: LocatedMembers = fetch_all(client, "/api/v1/members").await?;
+    let members: Members = fetch_all(client, "/api/v1/members").await?;
     let known: BTreeSet<&str> = members
         .members
         .iter()
@@ -322,9 +320,8 @@ pub(crate) async fn new_site_warning(
 }
 
 /// The cell in the column [`EPHEMERAL`]. It is empty for a lasting token or host.
-pub(crate) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
-    detail
-        .forget_after_s
+pub(crate) fn ephemeral_cell(forget_after_s: Option<u64>) -> String {
+    forget_after_s
         .map(|seconds| {
             format!(
                 "forget after {}",
@@ -334,10 +331,9 @@ pub(crate) fn ephemeral_cell<T>(detail: &MaybeEphemeral<T>) -> String {
         .unwrap_or_default()
 }
 
-fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
+fn token_table(tokens: &[Token]) -> String {
     let now = wall_time().0;
-    let row = |detail: &MaybeEphemeral<Token>| {
-        let token = &detail.item;
+    let row = |token: &Token| {
         let minutes_left = token.expires_ms.saturating_sub(now) / 60_000;
         let time_left = match minutes_left {
             0 if token.expires_ms <= now => "expired".to_owned(),
@@ -352,7 +348,7 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             token.label.clone(),
             roles,
             regions_in(&token.roles),
-            detail.site.clone().unwrap_or_default(),
+            token.site.clone().unwrap_or_default(),
             subscribes,
             voter.to_owned(),
             if token.voter {
@@ -363,7 +359,7 @@ fn token_table(tokens: &[MaybeEphemeral<Token>]) -> String {
             token.uses_left.to_string(),
             token.expires.clone(),
             time_left,
-            ephemeral_cell(detail),
+            ephemeral_cell(token.forget_after_s),
         ]
     };
     let rows: Vec<_> = tokens.iter().map(row).collect();
@@ -404,30 +400,26 @@ fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
 }
 
 /// Finds a token by its label or the beginning of its id.
-async fn find(
-    client: &ApiClient,
-    id_prefix: &str,
-    purpose: Purpose,
-) -> Result<MaybeEphemeral<Token>, CliError> {
-    let TokenDetails { tokens, .. } = client
+async fn find(client: &ApiClient, id_prefix: &str, purpose: Purpose) -> Result<Token, CliError> {
+    let Tokens { tokens } = client
         .get("/api/v1/tokens?consistency=linearizable")
         .await?;
     let (id, _) = find_by_prefix(
         tokens
             .iter()
-            .map(|token| (token.item.id.clone(), token.item.label.clone())),
+            .map(|token| (token.id.clone(), token.label.clone())),
         id_prefix,
         "token",
         purpose,
     )?;
     tokens
         .into_iter()
-        .find(|token| token.item.id == id)
+        .find(|token| token.id == id)
         .ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
-    let Token { id, label, .. } = find(client, id_prefix, Purpose::Change).await?.item;
+    let Token { id, label, .. } = find(client, id_prefix, Purpose::Change).await?;
     let result: RevokeResult = client
         .post(
             &format!("/api/v1/tokens/{id}/revoke"),

@@ -1,8 +1,8 @@
 //! `hivemind history`: what happened to a member.
 
 use hivemind_api::model::{
-    Event, HistoryEntry, HistoryEntryKind, LeaveReason, Located, LocatedHistory, MemberProblem,
-    MemberState, VotingStatus,
+    Event, HistoryEntry, HistoryEntryKind, LeaveReason, MemberHistory, MemberProblem, MemberState,
+    VotingStatus,
 };
 use hivemind_core::ids::NodeId;
 
@@ -28,7 +28,7 @@ pub(crate) async fn history(
             "{name:?} is not a member name or id; `hivemind members` lists both"
         )));
     }
-    let history: LocatedHistory = client
+    let history: MemberHistory = client
         .get(&format!("/api/v1/members/{name}/history"))
         .await?;
     printer.data(&history, |history| {
@@ -55,7 +55,7 @@ pub(crate) async fn history(
 }
 
 /// Prints where the history comes from, and where to find more.
-fn print_notes(history: &LocatedHistory, printer: &Printer) {
+fn print_notes(history: &MemberHistory, printer: &Printer) {
     if history.discarded > 0 {
         printer.note(&format!("{} older entries were deleted", history.discarded));
     }
@@ -67,7 +67,7 @@ fn print_notes(history: &LocatedHistory, printer: &Printer) {
     let is_unreachable = history
         .member
         .as_ref()
-        .is_some_and(|member| member.item.state == MemberState::Unreachable);
+        .is_some_and(|member| member.state == MemberState::Unreachable);
     match &history.leader {
         _ if history.is_leader || !is_unreachable => {}
         Some(leader) => printer.note(&format!(
@@ -78,19 +78,13 @@ fn print_notes(history: &LocatedHistory, printer: &Printer) {
     }
 }
 
-fn format_current_state(history: &LocatedHistory) -> String {
-    let Some(Located {
-        item: member,
-        site,
-        cut_off,
-        ..
-    }) = &history.member
-    else {
+fn format_current_state(history: &MemberHistory) -> String {
+    let Some(member) = &history.member else {
         return format!("{:<20} {:<10}  {} is not a member", "now", "", history.name);
     };
     let state = match member.state {
         MemberState::Reachable => "reachable".to_owned(),
-        MemberState::Unreachable if *cut_off => "cut off".to_owned(),
+        MemberState::Unreachable if member.cut_off => "cut off".to_owned(),
         MemberState::Unreachable => "unreachable".to_owned(),
         MemberState::Unknown => "not known yet whether it is reachable".to_owned(),
         MemberState::Restarting => format!(
@@ -115,7 +109,7 @@ fn format_current_state(history: &LocatedHistory) -> String {
         "",
         history.name,
         member.id,
-        site_note(site.as_deref())
+        site_note(member.site.as_deref())
     )
 }
 
@@ -124,8 +118,8 @@ fn site_note(site: Option<&str>) -> String {
         .unwrap_or_default()
 }
 
-fn format_entry(entry: &Located<HistoryEntry>) -> String {
-    let (position, text) = match &entry.item.kind {
+fn format_entry(entry: &HistoryEntry) -> String {
+    let (position, text) = match &entry.kind {
         HistoryEntryKind::Committed { position, .. } if entry.cut_off => {
             (position.clone(), "is cut off from the voters".to_owned())
         }
@@ -151,7 +145,7 @@ fn format_entry(entry: &Located<HistoryEntry>) -> String {
     };
     format!(
         "{:<20} {position:<10}  {text}{}",
-        format_time(entry.item.at_ms),
+        format_time(entry.at_ms),
         site_note(entry.site.as_deref())
     )
 }
@@ -299,8 +293,10 @@ mod tests {
                 position: "1.1-41".to_owned(),
                 event,
             },
+            site: None,
+            cut_off: false,
         };
-        let line = format_entry(&Located::new(entry, None, false));
+        let line = format_entry(&entry);
         assert!(
             line.starts_with("2026-11-21T11:16:46Z 1.1-41      removed")
                 && line.ends_with("eu1, eu3"),
@@ -309,9 +305,10 @@ mod tests {
         let without_time = HistoryEntry {
             at_ms: None,
             kind: HistoryEntryKind::Reachable,
+            ..entry
         };
         assert_eq!(
-            format_entry(&Located::new(without_time, None, false)).find("this"),
+            format_entry(&without_time).find("this"),
             line.find("removed"),
             "the texts are aligned"
         );

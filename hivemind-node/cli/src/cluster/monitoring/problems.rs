@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_api::model::{
-    DiagnosedProblems, IdentifiedProblem, MemberHistory, ProblemCause, Services, Status,
-};
+use hivemind_api::model::{MemberHistory, ProblemCause, Problems, Services, Status};
 use hivemind_api::text_table::table;
 
 use crate::connection::client::ApiClient;
@@ -20,7 +18,7 @@ pub(crate) async fn problems(
     all: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let problems: DiagnosedProblems = client.get("/api/v1/problems").await?;
+    let problems: Problems = client.get("/api/v1/problems").await?;
     printer.data(&problems, |problems| format_problems(problems, all))?;
     if !problems.complete {
         printer.note("problems of other members may be missing: no voter knows all of them. If the voters have just restarted, try again in a minute");
@@ -47,17 +45,12 @@ async fn require_known_services(client: &ApiClient) -> Result<(), CliError> {
     Err(CliError::NoAnswer(message.to_owned()))
 }
 
-fn has_fault(problems: &DiagnosedProblems) -> bool {
-    !problems.problems.is_empty()
-        || problems
-            .causes
-            .iter()
-            .flatten()
-            .any(|cause| !cause.is_notice())
+fn has_fault(problems: &Problems) -> bool {
+    !problems.problems.is_empty() || problems.causes.iter().any(|cause| !cause.is_notice())
 }
 
 /// An empty list is good news only if it is complete.
-fn verdict(problems: &DiagnosedProblems) -> Result<(), CliError> {
+fn verdict(problems: &Problems) -> Result<(), CliError> {
     if has_fault(problems) {
         return Err(CliError::AlreadyReported);
     }
@@ -99,14 +92,12 @@ pub(crate) async fn reported_by_others(
         .collect())
 }
 
-fn format_problems(problems: &DiagnosedProblems, all: bool) -> String {
-    let rows: Vec<Vec<String>> = match &problems.causes {
-        Some(causes) => causes
-            .iter()
-            .flat_map(|cause| rows_of(cause, all))
-            .collect(),
-        None => problems.problems.iter().map(row_of_older_node).collect(),
-    };
+fn format_problems(problems: &Problems, all: bool) -> String {
+    let rows: Vec<Vec<String>> = problems
+        .causes
+        .iter()
+        .flat_map(|cause| rows_of(cause, all))
+        .collect();
     if rows.is_empty() {
         return String::new();
     }
@@ -172,17 +163,6 @@ fn reporters(names: &[String], all: bool) -> String {
     }
 }
 
-fn row_of_older_node(IdentifiedProblem { report, .. }: &IdentifiedProblem) -> Vec<String> {
-    row([
-        &report.problem.since,
-        &report.member,
-        &report.problem.kind,
-        "-",
-        "-",
-        &report.problem.message,
-    ])
-}
-
 #[cfg(test)]
 mod tests {
     use hivemind_core::ids::NodeName;
@@ -192,11 +172,7 @@ mod tests {
 
     use super::*;
 
-    fn list(
-        reports: &[(&str, &str)],
-        severity: ProblemSeverity,
-        is_complete: bool,
-    ) -> DiagnosedProblems {
+    fn list(reports: &[(&str, &str)], severity: ProblemSeverity, is_complete: bool) -> Problems {
         let report = |&(member, message): &(&str, &str)| {
             let symptom =
                 Symptom::of_text(ProblemKind::Role, message.to_owned()).with_severity(severity);
@@ -206,7 +182,7 @@ mod tests {
                 symptom,
             }
         };
-        DiagnosedProblems::from(&ProblemList {
+        Problems::from(&ProblemList {
             reports: reports.iter().map(report).collect(),
             outages: Vec::new(),
             is_complete,

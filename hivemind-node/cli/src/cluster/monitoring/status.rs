@@ -1,6 +1,6 @@
 //! `hivemind status`.
 
-use hivemind_api::model::{Certificate, Role, Status, StatusReport, VotingStatus};
+use hivemind_api::model::{Certificate, Role, Status, VotingStatus};
 use serde::Serialize;
 
 use super::problems;
@@ -15,14 +15,14 @@ use crate::terminal::printer::Printer;
 #[derive(Serialize)]
 struct NodeReport {
     #[serde(flatten)]
-    status: StatusReport,
+    status: Status,
     /// The problems of this node that other members report.
     reported_by_others: Vec<String>,
 }
 
 pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let status: StatusReport = client.get("/api/v1/status").await?;
-    let reported_by_others = problems::reported_by_others(client, &status.status.item)
+    let status: Status = client.get("/api/v1/status").await?;
+    let reported_by_others = problems::reported_by_others(client, &status)
         .await
         .unwrap_or_else(|error| {
             printer.note(&format!(
@@ -39,11 +39,8 @@ pub(crate) async fn status(client: &ApiClient, printer: &Printer) -> Result<(), 
 }
 
 fn format_report(report: &NodeReport) -> String {
-    let StatusReport {
-        status,
-        state_machines,
-        ..
-    } = &report.status;
+    let status = &report.status;
+    let state_machines = &status.state_machines;
     let link = if status.cut_off {
         ", cut off from a majority of the voters"
     } else {
@@ -53,7 +50,7 @@ fn format_report(report: &NodeReport) -> String {
         .site
         .as_ref()
         .map(|site| ("site", format!("{site}{link}")));
-    let status = &status.item;
+
     let regions = format_roles(status, |role| {
         region_of(role).filter(|name| !state_machines.contains(name))
     });

@@ -3,9 +3,7 @@
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
-use hivemind_api::model::{
-    CopyProgress, MemberState, Region, RegionReport, StateMachineReport, WithProgress,
-};
+use hivemind_api::model::{CopyProgress, MemberState, Region, RegionDetail, StateMachineReport};
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
@@ -84,10 +82,10 @@ pub(crate) async fn follow_new_voters(client: &ApiClient, name: &RegionName, pri
     let mut last_change = Instant::now();
     // The recovery has succeeded, so an error only ends the display.
     while let Ok(found) = client
-        .get::<WithProgress<RegionReport>>(&format!("/api/v1/regions/{name}"))
+        .get::<RegionDetail>(&format!("/api/v1/regions/{name}"))
         .await
     {
-        if !expects_voters(&found.report.region) {
+        if !expects_voters(&found.region) {
             return;
         }
         machines = found.state_machines;

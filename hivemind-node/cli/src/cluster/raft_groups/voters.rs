@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{
     ActionBody, ActionResult, CanStop, MemberRef, Placement, StateMachineReport, Voter,
-    VoterCopyState, VoterGroup, VoterOverride, VoterReport, VotingStatus, WithProgress,
+    VoterCopyState, VoterGroup, VoterOverride, Voters, VotingStatus,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::region::RegionName;
@@ -48,23 +48,20 @@ pub enum VotersSubcommand {
 }
 
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
-    let report: WithProgress<VoterReport> = client.get("/api/v1/voters").await?;
+    let report: Voters = client.get("/api/v1/voters").await?;
     printer.data(
         &report,
-        |WithProgress {
-             report:
-                 VoterReport {
-                     list: voters,
-                     groups,
-                 },
+        |Voters {
+             voters,
+             leader,
+             groups,
              progress,
              placements,
              state_machines,
              ..
          }| {
             let row = |voter: &Voter| {
-                let is_leader = voters
-                    .leader
+                let is_leader = leader
                     .as_ref()
                     .is_some_and(|leader| leader.id == voter.member.id);
                 let voter_override = match voter.voter_override {
@@ -82,7 +79,7 @@ pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), Cl
                     voter_override.to_owned(),
                 ]
             };
-            let rows: Vec<_> = voters.voters.iter().map(row).collect();
+            let rows: Vec<_> = voters.iter().map(row).collect();
             let groups = describe_groups(groups, placements, state_machines);
             table_with_regions(
                 &[
@@ -297,7 +294,7 @@ async fn print_fault_tolerance(client: &ApiClient, printer: &Printer) {
             .is_none_or(|name| name == RegionName::GLOBAL)
     };
     let report = loop {
-        match client.get::<VoterReport>("/api/v1/voters").await {
+        match client.get::<Voters>("/api/v1/voters").await {
             Ok(report)
                 if Instant::now() < until
                     && report
@@ -317,7 +314,6 @@ async fn print_fault_tolerance(client: &ApiClient, printer: &Printer) {
         }
     };
     let count = report
-        .list
         .voters
         .iter()
         .filter(|voter| voter.voting_status == VotingStatus::Voter)

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_api::key_escape::{stored_prefix, unescape};
-use hivemind_api::model::{DeletedKeys, KeyNames, KeyPage, LeftOut, Permitted};
+use hivemind_api::model::{DeletedKeys, KeyNames, KeyPage, LeftOut};
 use hivemind_client::later::PROTECTED;
 use hivemind_client::routes::{self, Route};
 use hivemind_core::printable::Printable;
@@ -89,16 +89,15 @@ impl Table {
     ) -> Result<Option<LeftOut>, CliError> {
         let mut path = selection.clone();
         loop {
-            let page: Permitted<KeyPage> = self.client.get_current_records(&path).await?;
+            let page: KeyPage = self.client.get_current_records(&path).await?;
             for record in page
-                .answer
                 .records
                 .iter()
                 .filter(|record| !record.subject.starts_with(PROTECTED))
             {
                 visit(unescape(&record.subject));
             }
-            match page.answer.next {
+            match page.next {
                 Some(after) => path = selection.clone().with("after", after),
                 None => return Ok(page.left_out),
             }
@@ -135,8 +134,7 @@ impl Table {
         Ok(())
     }
 
-    /// The first directories and keys with a prefix. A cluster with older voters refuses this
-    /// request.
+    /// The first directories and keys with a prefix.
     async fn names_with_prefix(&self, prefix: &str) -> Result<KeyNames, CliError> {
         self.client
             .get_current_records(&routes::folder(&self.name).with("prefix", stored_prefix(prefix)))
@@ -205,18 +203,17 @@ impl Table {
         let request = selection.delete();
         let mut count = 0;
         let mut all = loop {
-            let deleted: Result<Permitted<DeletedKeys>, _> =
-                self.client.write(request.clone()).await;
+            let deleted: Result<DeletedKeys, _> = self.client.write(request.clone()).await;
             if deleted.is_err() && count > 0 {
                 printer.note(&format!("{count} keys were deleted before this error"));
             }
             let deleted = deleted?;
-            count += deleted.answer.count;
-            if !deleted.answer.more {
+            count += deleted.count;
+            if !deleted.more {
                 break deleted;
             }
         };
-        all.answer.count = count;
+        all.count = count;
         note_left_out(all.left_out.as_ref(), printer);
         if PROTECTED.starts_with(prefix.unwrap_or_default())
             && let Ok(paths @ [_, ..]) = self.protected_paths("").await.as_deref()

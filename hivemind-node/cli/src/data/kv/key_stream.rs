@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_api::model::{KeyEntries, LeftOut, Permitted};
+use hivemind_api::model::{KeyEntries, LeftOut};
 use hivemind_client::EventSource;
 use tokio::time::timeout;
 
@@ -65,7 +65,7 @@ impl<'a> KeyStream<'a> {
             return Ok(());
         };
         let first = with_parameter(path, "limit=1");
-        match self.client.get::<Permitted<KeyEntries>>(&first).await {
+        match self.client.get::<KeyEntries>(&first).await {
             Ok(page) if page.left_out != self.left_out => {
                 check_left_out(page.left_out.as_ref(), partial, printer)?;
                 self.left_out = page.left_out;

@@ -18,9 +18,7 @@ use std::time::Duration;
 
 use clap::Subcommand;
 use hivemind_api::key_escape::stored_key;
-use hivemind_api::model::{
-    KeyEntries, KeyEntry, Permitted, Record, StepBody, TransactionBody, Written,
-};
+use hivemind_api::model::{KeyEntries, KeyEntry, Record, StepBody, TransactionBody, Written};
 use hivemind_api::text_table::table;
 use hivemind_client::routes::{self, Route};
 use hivemind_client::{ApiRequest, ServerSentEvent};
@@ -389,12 +387,14 @@ impl Table {
         let path = resource.with("prefix", prefix);
         let mut left_out = None;
         // A key can become protected between two pages.
-        let mut checked = |page: Permitted<KeyEntries>| {
-            if page.left_out != left_out {
-                check_left_out(page.left_out.as_ref(), partial, printer)?;
-                left_out = page.left_out;
+        let mut checked = |mut page: KeyEntries| {
+            // The output has only the keys.
+            let of_page = page.left_out.take();
+            if of_page != left_out {
+                check_left_out(of_page.as_ref(), partial, printer)?;
+                left_out = of_page;
             }
-            Ok::<_, CliError>(page.answer)
+            Ok::<_, CliError>(page)
         };
         let mut page = checked(self.client.get_exact_records(&path).await?)?;
         let mut revision = Some(page.revision);

@@ -8,7 +8,7 @@ use hivemind_core::wire::grants::Grant;
 use hivemind_records::internal::{ALL_KEYS, EXCEPTION, mark_of, marked_path};
 
 use super::Table;
-use crate::connection::features::require_feature;
+
 use crate::data::kv::partial::PartialArgs;
 use crate::ensure::{EnsureArgs, Plan};
 use crate::error::{CliError, with_partial_flag};
@@ -135,16 +135,6 @@ impl Table {
         Ok(paths)
     }
 
-    /// A node of an earlier version would accept the mark of a closed table, and leave the table
-    /// open.
-    pub(super) async fn check_can_protect(&self, path: &str) -> Result<(), CliError> {
-        if path == ALL_KEYS {
-            require_feature(&self.client, "closing a whole table").await
-        } else {
-            Ok(())
-        }
-    }
-
     async fn plan_protection(
         &self,
         path: &str,
@@ -208,9 +198,7 @@ impl Table {
             .collect())
     }
 
-    /// It uses a transaction, which a cluster without the feature refuses. A plain key would
-    /// protect nothing there. Without a path, it closes the whole table. Without `exceptions`, the
-    /// present ones stay.
+    /// Without a path, it closes the whole table. Without `exceptions`, the present ones stay.
     pub(super) async fn protect(
         &self,
         path: Option<&str>,
@@ -223,9 +211,7 @@ impl Table {
         let exceptions = exceptions.map(checked_paths).transpose()?;
         let path = named.unwrap_or(ALL_KEYS);
         let grant = format!("read */{}/{path}", self.name);
-        if !is_off {
-            self.check_can_protect(path).await?;
-        }
+
         if ensure.is_on {
             return ensure
                 .run(&self.client, printer, async || {

@@ -8,12 +8,12 @@ use std::path::Path;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::model::{
-    Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, RegionReport, StepBody, Stream, Written,
+    Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, Region, StepBody, Stream, Written,
 };
+use hivemind_base::text_file;
 use hivemind_client::later::{MAX_STEPS, PROTECTED};
 use hivemind_client::routes::{self, Route};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
-use hivemind_core::text_file;
 use hivemind_records::internal::{mark_of, marked_path};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -204,18 +204,10 @@ fn in_batches(keys: Vec<ImportedKey>) -> Vec<Vec<ImportedKey>> {
 }
 
 impl Table {
-    /// The route that lists keys with their flags. Without the feature `sessions`, keys have none.
-    ///
-    /// It fails if no voter responds, because the cache of a host has no flags.
-    pub(super) async fn keys_with_flags(&self) -> Result<Route, CliError> {
-        match self
-            .client
-            .get::<KeyEntries>(&routes::entries(&self.name).with("prefix", '/'))
-            .await
-        {
-            Err(CliError::Refused(_)) => Ok(routes::keys(&self.name)),
-            answer => answer.map(|_| routes::entries(&self.name)),
-        }
+    /// Fails if no voter responds. An export needs one, because the cache of a host has no flags.
+    async fn require_voter(&self) -> Result<(), CliError> {
+        let no_keys = routes::entries(&self.name).with("prefix", '/');
+        self.client.get::<KeyEntries>(&no_keys).await.map(drop)
     }
 
     pub(super) async fn export(
@@ -225,19 +217,21 @@ impl Table {
         partial: PartialArgs,
         printer: &Printer,
     ) -> Result<(), CliError> {
-        match self.keys_with_flags().await {
+        let resource = routes::entries(&self.name);
+        match self.require_voter().await {
             Err(CliError::NoAnswer(_)) if self.client.is_for_created_region() => {
                 let local = Table {
                     client: self.client.clone().with_local_reads(),
                     name: self.name.clone(),
                 };
-                let resource = local.keys_with_flags().await?;
+                local.require_voter().await?;
                 local
                     .print_export(resource, prefix, partial, printer)
                     .await?;
             }
-            resource => {
-                self.print_export(resource?, prefix, partial, printer)
+            checked => {
+                checked?;
+                self.print_export(resource, prefix, partial, printer)
                     .await?;
                 // Any page may have come from a replica, if the quorum was lost meanwhile.
                 if !self.client.has_read_stale() {
@@ -282,10 +276,10 @@ impl Table {
         if aboard.is_empty() {
             return Ok(false);
         }
-        let report: RegionReport = cluster.get(&routes::region(name)).await?;
+        let report: Region = cluster.get(&routes::region(name)).await?;
         // Voters that are down may be missing from the members. One is enough, because a region
         // never spans a ship's link.
-        let voters = report.region.hosts.iter().filter(|host| host.voter);
+        let voters = report.hosts.iter().filter(|host| host.voter);
         Ok(voters
             .filter_map(|host| host.member.name.as_ref())
             .any(|voter| aboard.contains(voter)))
@@ -398,9 +392,6 @@ impl Table {
         let known = self.protected_paths("").await?;
         keys.retain(|key| path_of(key).is_none_or(|path| !known.contains(&path)));
         let paths: Vec<String> = keys.iter().filter_map(path_of).collect();
-        for path in &paths {
-            self.check_can_protect(path).await?;
-        }
         if !paths.is_empty() {
             printer.note(&format!("the file protects {}", listed(&paths)));
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use data_encoding::BASE64;
 use hivemind_api::model::{KeyEntries, KeyEntry, NewRecord};
 use hivemind_client::later::PROTECTED;
+use hivemind_client::routes;
 use hivemind_core::regions::Subject;
 
 use super::{Table, content_of};
@@ -94,7 +95,7 @@ impl Table {
             .take_while(|(one, other)| one == other)
             .map(|(same, _)| same)
             .collect();
-        let all = self.keys_with_flags().await?.with("prefix", prefix);
+        let all = routes::entries(&self.name).with("prefix", prefix);
         let mut after = None;
         loop {
             let page: KeyEntries = match self

@@ -77,8 +77,7 @@ impl Table {
         })
     }
 
-    /// The flags of a version of a key. `None` if the cluster cannot tell: it lacks the feature
-    /// `sessions`, or its voters are older.
+    /// The flags of a version of a key. `None` if the table has lost that revision.
     async fn flags_of(&self, key: &str, version: &Record) -> Result<Option<u64>, CliError> {
         let path = routes::entries(&self.name)
             .with("key", stored_key(key))

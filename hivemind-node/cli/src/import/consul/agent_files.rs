@@ -48,7 +48,7 @@ impl AgentFiles {
                 .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
             let mut files: Vec<PathBuf> =
                 entries.map_err(|error| invalid(path, &error.to_string()))?;
-            files.sort();
+            files.sort_unstable();
             for file in files {
                 if file
                     .extension()

@@ -7,20 +7,18 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
+use hivemind_base::net::connector::{ByteStream, request_body, start_http, start_tls};
 use hivemind_base::supervisor::Backoff;
 use hivemind_client::percent_encoded;
 use hivemind_sections::Url;
 use http::{HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
-use hyper_util::rt::TokioIo;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, RootCertStore};
 use serde::de::DeserializeOwned;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep, timeout};
-use tokio_rustls::TlsConnector;
 
 use crate::connection::client::with_parameter;
 use crate::error::CliError;
@@ -66,7 +64,7 @@ pub(crate) struct Consul {
 #[derive(Clone)]
 enum Transport {
     Plain,
-    Tls(TlsConnector, ServerName<'static>),
+    Tls(Arc<ClientConfig>, ServerName<'static>),
     Unix,
 }
 
@@ -139,7 +137,7 @@ impl Consul {
         if wants_tls || url.has_scheme("https") {
             let name = variable("CONSUL_TLS_SERVER_NAME").unwrap_or_else(|| url.host().to_owned());
             transport = Transport::Tls(
-                tls_connector(args)?,
+                tls_config(args)?,
                 ServerName::try_from(name).map_err(|_| invalid())?,
             );
         }
@@ -262,26 +260,20 @@ impl Consul {
             .header(header::HOST, host)
             .body(Full::new(body.clone()))?;
         let connect = || timeout(TIMEOUT, hivemind_base::net::connect_to(&self.address));
-        match &self.transport {
-            Transport::Plain => self.exchange(connect().await??, request).await,
-            Transport::Tls(connector, name) => {
+        let stream: Box<dyn ByteStream> = match &self.transport {
+            Transport::Plain => Box::new(connect().await??),
+            Transport::Tls(config, name) => {
                 let stream = connect().await??;
-                self.exchange(
-                    timeout(TIMEOUT, connector.connect(name.clone(), stream)).await??,
-                    request,
-                )
-                .await
+                timeout(TIMEOUT, start_tls(stream, Arc::clone(config), name.clone())).await??
             }
-            Transport::Unix => {
-                self.exchange(UnixStream::connect(&self.address).await?, request)
-                    .await
-            }
-        }
+            Transport::Unix => Box::new(UnixStream::connect(&self.address).await?),
+        };
+        self.exchange(stream, request).await
     }
 
     async fn exchange(
         &self,
-        stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+        stream: Box<dyn ByteStream>,
         mut request: Request<Full<Bytes>>,
     ) -> Result<Answer, Box<dyn std::error::Error>> {
         if let Some(token) = &self.token {
@@ -289,10 +281,8 @@ impl Consul {
                 .headers_mut()
                 .insert("x-consul-token", token.clone());
         }
-        let (mut sender, connection) =
-            hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-        // Not supervised: it ends with the connection, and the request reports its error.
-        tokio::spawn(connection);
+        let (mut sender, _) = start_http(stream, None).await?;
+        let request = request.map(request_body);
         let (head, mut rest) = timeout(TIMEOUT, sender.send_request(request))
             .await??
             .into_parts();
@@ -364,7 +354,7 @@ fn read_pem<T: PemObject>(file: &Path) -> Result<Vec<T>, CliError> {
     })
 }
 
-fn tls_connector(args: &ConnectionArgs) -> Result<TlsConnector, CliError> {
+fn tls_config(args: &ConnectionArgs) -> Result<Arc<ClientConfig>, CliError> {
     let unusable =
         |error: rustls::Error| CliError::Usage(format!("cannot use TLS for Consul: {error}"));
     let authorities: Vec<CertificateDer<'_>> = match args
@@ -392,5 +382,5 @@ fn tls_connector(args: &ConnectionArgs) -> Result<TlsConnector, CliError> {
         }
         None => builder.with_no_client_auth(),
     };
-    Ok(Arc::new(config).into())
+    Ok(Arc::new(config))
 }

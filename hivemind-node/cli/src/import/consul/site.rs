@@ -136,7 +136,7 @@ fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D:
 
 /// The default for the name of a node.
 pub(crate) fn machine_name() -> String {
-    hivemind_base::net::internal::host_name()
+    hivemind_base::net::host_name()
 }
 
 /// One server of an agent, as its files describe it.

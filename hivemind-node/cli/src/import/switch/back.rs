@@ -4,8 +4,8 @@
 //! then copies the changed keys.
 
 use data_encoding::BASE64;
-use hivemind_api::internal::{ConsulHost, KeysAtSwitch, PortOwner};
 use hivemind_api::key_escape::unescape;
+use hivemind_api::{ConsulHost, KeysAtSwitch, PortOwner};
 use hivemind_client::percent_encoded;
 use http::{Method, StatusCode};
 use serde::de::IgnoredAny;

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::internal::{CONSUL_INDEX_PATH, KeysAtSwitch, PortOwner};
+use hivemind_api::{CONSUL_INDEX_PATH, KeysAtSwitch, PortOwner};
+use hivemind_sections::CONSUL_ROLE;
 use hivemind_sections::catalog::names;
-use hivemind_sections::internal::CONSUL_ROLE;
 use serde_json::Value;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

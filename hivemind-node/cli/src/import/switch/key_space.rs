@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::internal::{CONSUL_INDEX_PATH, ConsulHost};
+use hivemind_api::{CONSUL_INDEX_PATH, ConsulHost};
 use hivemind_core::wire::region::RegionName;
 use serde::Deserialize as _;
 use serde_json::Value;

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::internal::{ConsulHost, ConsulHosts, ConsulSwitch, PortOwner};
 use hivemind_api::model::{KeyEntries, Stream, StreamBody, TransactionBody};
 use hivemind_api::text_table::table;
+use hivemind_api::{ConsulHost, ConsulHosts, ConsulSwitch, PortOwner};
 use hivemind_client::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::wire::site::SiteName;
@@ -97,7 +97,7 @@ pub(super) async fn ask(client: &ApiClient, listed: Vec<ConsulHost>) -> ConsulHo
                 .await,
         );
     }
-    hosts.sort_by(|one, other| one.name.cmp(&other.name));
+    hosts.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     ConsulHosts { hosts }
 }
 
@@ -292,7 +292,7 @@ impl<'a> Sites<'a> {
             .iter()
             .any(|(_, one)| named.first().is_some_and(|(_, first)| one != first));
         if switches && has_several && (named.len() > self.names.len() || !self.are_declared) {
-            let advice = "each site must name only one, and the feature v0-1-3 must be on";
+            let advice = "each site must name only one, and each host must have declared it";
             obstacles.push(format!(
                 "the services of several datacenters would merge; {advice}; see `hivemind consul status`"
             ));

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::internal::{ConsulHost, PortOwner};
-use hivemind_api::model::{Located, Status};
+use hivemind_api::model::Status;
+use hivemind_api::{ConsulHost, PortOwner};
 use hivemind_client::routes;
 use hivemind_sections::catalog::names;
 use serde_json::Value;
@@ -35,14 +35,7 @@ impl UnwatchedAgents {
         });
         let own_host = match named {
             Some(name) => name,
-            None => {
-                sites
-                    .client
-                    .get::<Located<Status>>(&routes::status())
-                    .await?
-                    .item
-                    .name
-            }
+            None => sites.client.get::<Status>(&routes::status()).await?.name,
         };
         Ok(UnwatchedAgents {
             own_host,

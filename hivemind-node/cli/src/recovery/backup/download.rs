@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use age::Encryptor;
-use hivemind_api::internal::BACKUP_FAILURE;
+use hivemind_api::BACKUP_FAILURE;
 use hivemind_api::model::BackupOptions;
 use hivemind_core::internal::RegionBackup;
 use hivemind_core::size_text;

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use age::armor::ArmoredReader;
 use age::{DecryptError, Decryptor, Encryptor, Identity, Recipient, scrypt, x25519};
 use clap::Args;
-use hivemind_core::text_file;
+use hivemind_base::text_file;
 
 use crate::error::CliError;
 use crate::terminal::input::{ask, read_file, read_passphrase};

@@ -1,6 +1,6 @@
 //! The output of `hivemind explain`.
 
-use hivemind_api::model::{DownHost, FormerHost, MemberProblem};
+use hivemind_api::model::{FailedHost, FormerHost, MemberProblem};
 use hivemind_api::text_table::table;
 use serde::Serialize;
 
@@ -29,7 +29,7 @@ pub(super) struct Explanation {
 
 impl Explanation {
     /// The table for people. `failed` tells which of the former hosts have failed.
-    pub(super) fn to_text(&self, failed: &[DownHost]) -> String {
+    pub(super) fn to_text(&self, failed: &[FailedHost]) -> String {
         let row = |published: &Published| {
             vec![
                 published.host.clone(),
@@ -39,7 +39,7 @@ impl Explanation {
             ]
         };
         let former = |former: &FormerHost| {
-            let change = if failed.iter().any(|host| host.failure.name == former.host) {
+            let change = if failed.iter().any(|host| host.name == former.host) {
                 "failed"
             } else {
                 "left the cluster"
@@ -62,7 +62,9 @@ impl Explanation {
             .map(row)
             .chain(self.former.iter().map(former))
             .collect();
-        let problem = |MemberProblem { member, problem }: &MemberProblem| {
+        let problem = |MemberProblem {
+                           member, problem, ..
+                       }: &MemberProblem| {
             format!("problem, reported by {member}: {}\n", problem.message)
         };
         table(&["HOST", "SOURCE", "DATA", "ANSWER"], rows)

@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use domain::base::Rtype;
 use hivemind_api::model::{
     ConfigDetail, Configs, FormerHost, HttpRouteList, ListedInstance, MemberProblem, Problems,
+    Services,
 };
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::roles::{HOST_ROLE, file_rules};
@@ -26,7 +27,7 @@ use self::published::{
 use super::similar_name::similar_name;
 use crate::client_path::{self, Outcome, PathReport, Question, Resolver, Route, Servers, Stage};
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{ServiceDetails, fetch_all, fetch_failed, fetch_members};
+use crate::connection::pagination::{fetch_all, fetch_failed, fetch_members};
 use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
@@ -52,7 +53,7 @@ pub(crate) async fn explain(
         && zones
             .as_ref()
             .is_some_and(|zones| !zones.iter().any(|zone| is_in_zone(&name, zone)));
-    let services: ServiceDetails = fetch_all(client, "/api/v1/services").await?;
+    let services: Services = fetch_all(client, "/api/v1/services").await?;
     let near_name = service_name_of_near(&name);
     let service_name = near_name.as_ref().unwrap_or(&name);
     let instances: Vec<_> = services
@@ -163,7 +164,7 @@ struct ConfigMatches {
 async fn search_configs(
     client: &ApiClient,
     configs: &Configs,
-    services: &ServiceDetails,
+    services: &Services,
     name: &str,
     host: Option<&NodeName>,
 ) -> Result<ConfigMatches, CliError> {
@@ -171,7 +172,6 @@ async fn search_configs(
     let served: BTreeSet<&str> = services
         .services
         .iter()
-        .map(|listed| &listed.detail.instance)
         .filter(|instance| instance.served)
         .map(|instance| instance.name.as_str())
         .collect();
@@ -211,17 +211,8 @@ async fn mark_left_out(
     published: &mut Vec<Published>,
 ) -> Result<(), CliError> {
     prefer_exact_names(published);
-    match client
-        .get(&format!(
-            "/api/v1/http-routes/{}",
-            name.trim_end_matches('.')
-        ))
-        .await
-    {
-        // A node with version 0.1.2 lacks this route.
-        Err(CliError::Refused(_)) => {}
-        answer => follow_proxy(published, answer?),
-    }
+    let path = format!("/api/v1/http-routes/{}", name.trim_end_matches('.'));
+    follow_proxy(published, client.get(&path).await?);
     if service_name_of_near(name).is_some() {
         prefer_own_records(published);
     }
@@ -249,13 +240,10 @@ async fn related_problems(
         .filter(|word| is_ip(word))
         .collect();
     // A host that failed publishes nothing, and an error in a host file holds its new content back.
-    let may_explain_absence =
-        |MemberProblem { problem, .. }: &MemberProblem| match problem.kind.as_str() {
-            _ if !published.is_empty() => false,
-            "absent_host" => true,
-            // All problems of roles have one kind, and other members send the rest only as text.
-            kind => kind == "role" && problem.message.contains("host files"),
-        };
+    let may_explain_absence = |problem: &MemberProblem| {
+        published.is_empty()
+            && (problem.problem.kind == "absent_host" || is_about_host_files(problem))
+    };
     problems.retain(|problem| {
         let message = &problem.problem.message;
         let has_address = message
@@ -266,7 +254,16 @@ async fn related_problems(
     // Each DNS server reports the same problem.
     let mut seen = BTreeSet::new();
     problems.retain(|problem| seen.insert(problem.problem.message.clone()));
-    Ok(problems)
+    Ok(problems
+        .into_iter()
+        .map(MemberProblem::without_diagnosis)
+        .collect())
+}
+
+/// Whether a host cannot publish the changes of its host files.
+fn is_about_host_files(problem: &MemberProblem) -> bool {
+    let name = problem.id.strip_prefix(&format!("{}/", problem.subject));
+    name.is_some_and(|name| name == "unpublished" || name.starts_with("file/"))
 }
 
 /// Whether a message has a name, and not only as the end of a longer label.
@@ -355,11 +352,7 @@ async fn follow_client(
 ) -> Result<PathReport, CliError> {
     let mut listed = HttpRouteList::default();
     if published.iter().any(|one| one.route.is_some()) {
-        listed = match client.get("/api/v1/http-routes").await {
-            // A node with version 0.1.4 lacks this route.
-            Err(CliError::Refused(_)) => listed,
-            response => response?,
-        };
+        listed = client.get("/api/v1/http-routes").await?;
     }
     let route_of = |one: &Published| {
         one.route.clone().map(|(path, service)| Route {
@@ -395,9 +388,7 @@ async fn follow_client(
                 .any(|route| route.is_served && names::label(&route.service) == service)
         };
         all.iter()
-            .filter(|listed| {
-                listed.detail.instance.served && is_routed(&listed.detail.instance.name)
-            })
+            .filter(|listed| listed.served && is_routed(&listed.name))
             .collect()
     };
     let mut question = question_for(name, published);
@@ -463,7 +454,7 @@ fn known_names(
 ) -> BTreeSet<String> {
     for instance in instances {
         known.extend(
-            ServiceNames::new(instance.written_name(), instance.all_tags())
+            ServiceNames::new(instance.written_name(), &instance.all_tags)
                 .iter()
                 .map(|own| format!("{own}.service.{zone}")),
         );
@@ -507,7 +498,7 @@ const EMPTY_SECTION: u64 = 14;
 /// Whether a DNS name belongs to a service: `web.service.hive.`, `v2.web.service.hive.`,
 /// `_web._tcp.service.hive.` or `_web._v2.service.hive.`
 fn is_name_of(instance: &ListedInstance, name: &str) -> bool {
-    let names = ServiceNames::new(instance.written_name(), instance.all_tags());
+    let names = ServiceNames::new(instance.written_name(), &instance.all_tags);
     names
         .iter()
         .any(|own| name.starts_with(&format!("{own}.service.")))
@@ -545,34 +536,18 @@ fn host_of(name: &str) -> Option<NodeName> {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_api::model::{InstanceDetail, MemberState, ServiceInstance, ServiceStatus};
-    use hivemind_sections::internal::is_server_name_of;
+    use hivemind_sections::is_server_name_of;
 
     use super::*;
 
     #[test]
     fn a_name_belongs_to_a_service_with_or_without_a_tag() {
-        let instance = ServiceInstance {
-            name: "web".to_owned(),
-            host: "web1".to_owned(),
-            member_id: Some("1.2".to_owned()),
-            port: 80,
-            address: None,
-            tags: vec!["v2".to_owned()],
-            addresses: Vec::new(),
-            state: MemberState::Reachable,
-            status: ServiceStatus::Unchecked,
-            output: String::new(),
-            weight: 1,
-            served: false,
-            registered: None,
-        };
-        let instance = InstanceDetail {
-            instance,
-            reason: None,
-            identity: None,
-        }
-        .into();
+        let instance: ListedInstance = serde_json::from_value(serde_json::json!({
+            "name": "web", "host": "web1", "port": 80, "tags": ["v2"], "addresses": [],
+            "state": "reachable", "status": "unchecked", "output": "", "weight": 1, "served": false,
+            "id": "web:80", "all_tags": ["v2"], "meta": {}, "checks": {},
+        }))
+        .unwrap();
         for name in [
             "web.service.hive.",
             "v2.web.service.hive.",

@@ -10,8 +10,7 @@ use hivemind_api::model::{
 };
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::{Distance, is_site_local};
-use hivemind_sections::internal::is_server_name_of;
-use hivemind_sections::{DnsSection, HostSection, HttpRoutes, Section};
+use hivemind_sections::{DnsSection, HostSection, HttpRoutes, Section, is_server_name_of};
 use serde::Serialize;
 
 /// What publishes something at a name. The variants are named after the tables in host files.
@@ -98,8 +97,7 @@ pub(super) fn pointer_to(config: &ConfigDetail, ip: IpAddr) -> Option<Published>
 }
 
 pub(super) fn of_instance(listed: &ListedInstance) -> Published {
-    let instance = &listed.detail.instance;
-    let left_out = if instance.served || listed.only_in_dns {
+    let left_out = if listed.served || listed.only_in_dns {
         None
     } else {
         listed.reason()
@@ -107,9 +105,9 @@ pub(super) fn of_instance(listed: &ListedInstance) -> Published {
     let mut data = if listed.worker {
         "a worker".to_owned()
     } else {
-        format!("{} port {}", listed.shown_addresses(), instance.port)
+        format!("{} port {}", listed.shown_addresses(), listed.port)
     };
-    if let Some(Registration { entry, author }) = &instance.registered {
+    if let Some(Registration { entry, author }) = &listed.registered {
         data += &format!(", registered as {entry} by {author}");
     }
     if let Some(site) = &listed.site {
@@ -120,7 +118,7 @@ pub(super) fn of_instance(listed: &ListedInstance) -> Published {
         left_out,
         doubt: listed.doubt(),
         only_aboard,
-        ..Published::new(&instance.host, Source::Service, data)
+        ..Published::new(&listed.host, Source::Service, data)
     }
 }
 
@@ -171,7 +169,7 @@ pub(super) fn prefer_datacenter(
         return;
     };
     for (one, listed) in published.iter_mut().zip(instances) {
-        if listed.detail.instance.member_id.is_some()
+        if listed.member_id.is_some()
             && let Some(own) = server
                 .datacenters
                 .get(listed.site.as_deref().unwrap_or_default())

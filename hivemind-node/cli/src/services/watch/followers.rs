@@ -237,13 +237,6 @@ impl Follower {
         let client = &self.shared.client;
         let mut stream = match self.source {
             Source::Keys(_) | Source::Key(_) => keys.open(None, &Printer::new(false)).await?,
-            Source::Service(_) => match client.stream(path, None).await {
-                // Older nodes send only all services.
-                Err(CliError::Refused(_)) => {
-                    client.stream(&Source::Services.path(false), None).await?
-                }
-                stream => stream?,
-            },
             _ => client.stream(path, None).await?,
         };
         let mut incomplete = Some(Items::new());

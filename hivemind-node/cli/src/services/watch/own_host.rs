@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
-use hivemind_api::model::{ConfigDetail, Located, Member, Status};
+use hivemind_api::model::{ConfigDetail, Member, Status};
 use hivemind_sections::{HostSection, Section as _};
 use serde::Serialize;
 
@@ -24,12 +24,7 @@ pub(super) struct OwnHost {
 impl OwnHost {
     /// `None` while the node is not a member. No request leaves the node.
     pub(super) async fn fetch(client: &ApiClient) -> Result<Option<Self>, CliError> {
-        let Located::<Status> {
-            item: status,
-            site,
-            labels,
-            ..
-        } = client.get("/api/v1/status").await?;
+        let status: Status = client.get("/api/v1/status").await?;
         if status.id.is_none() {
             return Ok(None);
         }
@@ -50,8 +45,8 @@ impl OwnHost {
             name: status.name,
             address: addresses.first().copied(),
             addresses,
-            labels,
-            site,
+            labels: status.labels,
+            site: status.site,
         }))
     }
 }

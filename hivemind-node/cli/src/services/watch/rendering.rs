@@ -179,11 +179,7 @@ fn instances(reader: &Reader, name: &str, tag: Option<&Value>) -> Result<Vec<Val
     let Some(tag) = tag else { return Ok(instances) };
     let wanted = tag.as_str().map_or_else(|| tag.to_string(), str::to_owned);
     let has_tag = |instance: &Value| {
-        // A node with version 0.1.1 sends `all_tags` only for some instances.
-        let tags = instance
-            .get("all_tags")
-            .unwrap_or(&instance["tags"])
-            .as_array();
+        let tags = instance["all_tags"].as_array();
         tags.into_iter()
             .flatten()
             .filter_map(Value::as_str)

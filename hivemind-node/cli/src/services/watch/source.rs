@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
-use hivemind_api::model::{ListedInstance, Located, Member, Record, RegisteredHost};
+use hivemind_api::model::{ListedInstance, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_client::{ServerSentEvent, percent_encoded};
 use hivemind_sections::catalog::names;
@@ -162,39 +162,31 @@ impl Source {
         Ok(match self {
             Source::Services | Source::Service(_) => {
                 let mut listed: ListedInstance = client.parse_event(event)?;
-                if matches!(self, Source::Service(label) if *label != listed.detail.instance.name) {
+                if matches!(self, Source::Service(label) if *label != listed.name) {
                     return Ok(None);
                 }
-                std::sync::Arc::make_mut(&mut listed.detail).reason = None;
+                listed.reason = None;
                 let labels = std::mem::take(&mut listed.labels);
-                let instance = &listed.detail.instance;
-                let id = listed
-                    .detail
-                    .identity
-                    .as_ref()
-                    .map_or("", |identity| &identity.id);
-                let key = format!(
-                    "{}/{}/{:05}{id}",
-                    instance.name, instance.host, instance.port
-                );
+                let id = &listed.id;
+                let key = format!("{}/{}/{:05}{id}", listed.name, listed.host, listed.port);
                 Some(Change {
                     key,
                     item: Item::of(&Labeled {
                         item: &listed,
                         labels,
                     }),
-                    is_listed: instance.served,
+                    is_listed: listed.served,
                 })
             }
             Source::Members => {
-                let mut member: Located<Member> = client.parse_event(event)?;
+                let mut member: Member = client.parse_event(event)?;
                 let labels = std::mem::take(&mut member.labels);
                 Some(Change {
                     item: Item::of(&Labeled {
                         item: &member,
                         labels,
                     }),
-                    key: member.item.name,
+                    key: member.name,
                     is_listed: true,
                 })
             }
@@ -202,7 +194,8 @@ impl Source {
             Source::Keys(_) | Source::Key(_) => {
                 let invalid =
                     |error| CliError::NoAnswer(format!("{client}: invalid event: {error}"));
-                let mut record: Record = serde_json::from_str(&event.data).map_err(invalid)?;
+                let mut record: Record =
+                    serde_json::from_slice(event.data.as_bytes()).map_err(invalid)?;
                 let is_other =
                     matches!(self, Source::Key(key) if stored_key(key) != record.subject);
                 restore_key(&mut record);

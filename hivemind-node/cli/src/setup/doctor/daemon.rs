@@ -208,8 +208,6 @@ async fn check_grants(settings: &NodeSettings) -> Option<CheckResult> {
         .await
     {
         Ok(setting) => setting,
-        // Older nodes do not have the setting.
-        Err(CliError::Refused(_)) => return None,
         Err(error) => return Some(unchecked("grants", &error)),
     };
     (!enabled).then(|| {

@@ -12,8 +12,8 @@ use std::path::Path;
 use hivemind_api::model::Status;
 use hivemind_core::printable::Printable;
 use hivemind_core::role::{Check, CheckStatus};
-use hivemind_daemon::internal::unused_host_files;
 use hivemind_daemon::settings_file::{DEFAULT_CONFIG, EffectiveSettings, NodeSettings};
+use hivemind_daemon::unused_host_files;
 use hivemind_runtime::enroll::has_certificate;
 use serde::Serialize;
 

@@ -161,7 +161,7 @@ pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
     if affected.is_empty() {
         return None;
     }
-    affected.sort();
+    affected.sort_unstable();
     let advice = "raise the MTU of the interfaces and tunnels on the way to at least 1280";
     Some(fail(
         "mtu",

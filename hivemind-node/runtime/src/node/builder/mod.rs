@@ -18,8 +18,7 @@ use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
-use hivemind_sections::internal::RemoteServices;
-use hivemind_sections::{Section, Service};
+use hivemind_sections::{RemoteServices, Section, Service};
 use hivemind_transport::TransportSettings;
 use tokio::runtime::Handle;
 
@@ -167,14 +166,6 @@ impl NodeBuilder {
         self
     }
 
-    /// Creates a cluster at the first start, with this node as its first voter. The node keeps the
-    /// certificate authority (CA) in its data directory.
-    #[doc(hidden)]
-    pub fn new_cluster(mut self, authority: impl Into<Arc<CertificateAuthority>>) -> Self {
-        self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
-        self.bootstrap()
-    }
-
     /// Publishes that this machine runs a service, with the addresses that the node
     /// [advertises](Self::advertise). DNS servers of the cluster then answer for
     /// `NAME.service.hive`. To publish other addresses, declare and publish a `HostSection`
@@ -292,55 +283,6 @@ impl NodeBuilder {
         self
     }
 
-    /// Uses this key and certificate. The data directory must be empty or contain the same key.
-    #[doc(hidden)]
-    pub fn identity(mut self, identity: NodeIdentity) -> Self {
-        self.identity = IdentitySource::Identity(identity);
-        self
-    }
-
-    /// Uses the node's own key and a certificate that this CA issues at each start. For tests and
-    /// for applications that keep the CA themselves.
-    #[doc(hidden)]
-    pub fn certificate_authority(mut self, authority: Arc<CertificateAuthority>) -> Self {
-        self.identity = IdentitySource::CertificateAuthority(authority);
-        self
-    }
-
-    /// Creates the cluster of the [`certificate_authority`](Self::certificate_authority) with this
-    /// node as its first voter. Has no effect if the node has data, so a restart may set it again.
-    #[doc(hidden)]
-    pub fn bootstrap(mut self) -> Self {
-        self.bootstrap = true;
-        self.voter = true;
-        self
-    }
-
-    /// Whether the node requests a certificate with its IP addresses as soon as it is a member, and
-    /// again when they change. Use it for a node that serves HTTPS to other machines. Default: no,
-    /// the addresses are added with the next renewal.
-    #[doc(hidden)]
-    pub fn certify_addresses(mut self, certify: bool) -> Self {
-        self.certify_addresses = certify;
-        self
-    }
-
-    /// Runs without a role that cannot start, for example because a port is in use, and tries again
-    /// until it starts. Default: the node does not start either.
-    #[doc(hidden)]
-    pub fn retry_roles(mut self) -> Self {
-        self.retries_roles = true;
-        self
-    }
-
-    /// Installs a Raft group that replicates data of its own to the voters. All voters of the
-    /// cluster must install the same groups from the start.
-    #[doc(hidden)]
-    pub fn raft_group(mut self, group: InstalledGroup) -> Self {
-        self.groups.push(group);
-        self
-    }
-
     /// The disk space for the [queued events](hivemind_client::RegionClient::queue) of each region,
     /// in bytes. Default: 256 MiB.
     pub fn max_queue_size(mut self, bytes: u64) -> Self {
@@ -366,13 +308,6 @@ impl NodeBuilder {
     /// Settings of the cluster protocols. Default: for a LAN.
     pub fn settings(mut self, settings: Settings) -> Self {
         self.settings = settings;
-        self
-    }
-
-    /// Settings of the connections between nodes. Default: for a LAN.
-    #[doc(hidden)]
-    pub fn transport_settings(mut self, settings: TransportSettings) -> Self {
-        self.transport_settings = settings;
         self
     }
 
@@ -417,3 +352,64 @@ impl std::fmt::Debug for NodeBuilder {
             .finish_non_exhaustive()
     }
 }
+
+/// What the daemon, lite and tests need.
+#[doc(hidden)]
+impl NodeBuilder {
+    /// Creates a cluster at the first start, with this node as its first voter. The node keeps the
+    /// certificate authority (CA) in its data directory.
+    pub fn new_cluster(mut self, authority: impl Into<Arc<CertificateAuthority>>) -> Self {
+        self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
+        self.bootstrap()
+    }
+
+    /// Uses this key and certificate. The data directory must be empty or contain the same key.
+    pub fn identity(mut self, identity: NodeIdentity) -> Self {
+        self.identity = IdentitySource::Identity(identity);
+        self
+    }
+
+    /// Uses the node's own key and a certificate that this CA issues at each start. For tests and
+    /// for applications that keep the CA themselves.
+    pub fn certificate_authority(mut self, authority: Arc<CertificateAuthority>) -> Self {
+        self.identity = IdentitySource::CertificateAuthority(authority);
+        self
+    }
+
+    /// Creates the cluster of the [`certificate_authority`](Self::certificate_authority) with this
+    /// node as its first voter. Has no effect if the node has data, so a restart may set it again.
+    pub fn bootstrap(mut self) -> Self {
+        self.bootstrap = true;
+        self.voter = true;
+        self
+    }
+
+    /// Whether the node requests a certificate with its IP addresses as soon as it is a member, and
+    /// again when they change. Use it for a node that serves HTTPS to other machines. Default: no,
+    /// the addresses are added with the next renewal.
+    pub fn certify_addresses(mut self, certify: bool) -> Self {
+        self.certify_addresses = certify;
+        self
+    }
+
+    /// Runs without a role that cannot start, for example because a port is in use, and tries again
+    /// until it starts. Default: the node does not start either.
+    pub fn retry_roles(mut self) -> Self {
+        self.retries_roles = true;
+        self
+    }
+
+    /// Installs a Raft group that replicates data of its own to the voters. All voters of the
+    /// cluster must install the same groups from the start.
+    pub fn raft_group(mut self, group: InstalledGroup) -> Self {
+        self.groups.push(group);
+        self
+    }
+
+    /// Settings of the connections between nodes. Default: for a LAN.
+    pub fn transport_settings(mut self, settings: TransportSettings) -> Self {
+        self.transport_settings = settings;
+        self
+    }
+}
+

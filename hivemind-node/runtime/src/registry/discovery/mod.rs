@@ -25,7 +25,7 @@ use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
-use hivemind_sections::internal::{Datacenters, ON_EPHEMERAL_HOST, RemoteServices, keep_own_node};
+use hivemind_sections::{Datacenters, ON_EPHEMERAL_HOST, RemoteServices, keep_own_node};
 use tokio::sync::watch;
 
 use super::announced::Announced;

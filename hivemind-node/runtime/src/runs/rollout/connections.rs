@@ -15,9 +15,7 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use hivemind_base::net::internal::{TcpSocket, tcp_sockets};
-use hivemind_base::net::tcp_table::canonical;
-use hivemind_base::net::{is_local_address, lookup};
+use hivemind_base::net::{TcpSocket, canonical, is_local_address, lookup, tcp_sockets};
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::ServiceEntry;
 use nix::ifaddrs::getifaddrs;

@@ -58,7 +58,7 @@ impl Selection<'_> {
     }
 
     pub(super) async fn set_stage(self, stage: RolloutStage) -> Result<(), String> {
-        let change = Change::PartialRollout(self.service.to_owned(), stage, self.others.clone());
+        let change = Change::Rollout(self.service.to_owned(), stage, self.others.clone());
         change_services(self.node, change).await
     }
 

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use hivemind_client::Consistency;
 use hivemind_client::internal::{Requests as _, requests};
-use hivemind_core::wire::feature::{V0_1_4, V0_1_5};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::RunId;
 use hivemind_records::internal::{RolloutProgress, TurnChange, TurnOutlook};
@@ -19,15 +18,11 @@ use crate::NodeHandle;
 /// Enough for an election. The executor may retry its request meanwhile, which does no harm.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// `None` without the feature, and if the region does not respond.
+/// `None` if the region does not respond.
 async fn send<T, E: std::fmt::Display>(
-    node: &NodeHandle,
-    feature: &str,
+    
     request: impl Future<Output = Result<T, E>>,
 ) -> Option<T> {
-    if !node.view()?.cluster_state.has_feature(feature) {
-        return None;
-    }
     match timeout(REQUEST_TIMEOUT, request).await {
         Ok(Ok(response)) => return Some(response),
         Ok(Err(error)) => tracing::debug!(%error, "a request about a rollout has failed"),
@@ -43,14 +38,14 @@ pub(super) async fn outlook(node: &NodeHandle, id: RunId, service: &str) -> Opti
         host: node.status().machine.name,
     };
     let region = node.region(RegionName::GLOBAL);
-    send(node, V0_1_4, region.read(query, Consistency::Latest)).await
+    send(region.read(query, Consistency::Latest)).await
 }
 
 pub(super) async fn progress(node: &NodeHandle, id: RunId) -> Option<RolloutProgress> {
     let host = node.status().machine.name;
     let query = requests::OtherTurns { id, host };
     let region = node.region(RegionName::GLOBAL);
-    send(node, V0_1_5, region.read(query, Consistency::Latest)).await
+    send(region.read(query, Consistency::Latest)).await
 }
 
 /// Returns whether the change has had an effect, or `None` if that is unknown.
@@ -58,7 +53,7 @@ pub(super) async fn change_turn(node: &NodeHandle, id: RunId, change: TurnChange
     let host = node.status().machine.name;
     let operation = requests::ChangeTurn { id, host, change };
     let region = node.region(RegionName::GLOBAL);
-    send(node, V0_1_5, Box::pin(region.propose(operation))).await
+    send(Box::pin(region.propose(operation))).await
 }
 
 /// The error makes the executor refuse the command, which the region records as a cancellation.

@@ -10,8 +10,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::catalog::{
     Change, ChangeRequest, HostServices, ServiceEntry, ServiceKey, Target,
 };
-use hivemind_sections::internal::ProxyHandle;
-use hivemind_sections::{Section as _, ServiceRegistry, ServiceSelector};
+use hivemind_sections::{ProxyHandle, Section as _, ServiceRegistry, ServiceSelector};
 use hivemind_types::internal::{Standing, Substitutes};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;

@@ -6,9 +6,8 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServicePage, ServiceStatus};
+use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Services};
 use hivemind_base::net::http::{Connection, Request};
-use hivemind_base::net::internal::{fetch, http_over};
 use hivemind_client::percent_encoded;
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
@@ -158,7 +157,9 @@ impl Readers {
         // A failed attempt logs its own cause.
         let tunnel = self.node.open_single_tunnel(&reader).await;
         let tunnel = tunnel.ok_or(io::ErrorKind::NotConnected)?;
-        self.ask_over(http_over(tunnel.stream).await?, &reader, &query)
+        let sender = HttpSender::default();
+        let connection = sender.open_over(Box::new(tunnel.stream)).await;
+        self.ask_over(connection.map_err(io::Error::other)?, &reader, &query)
             .await
     }
 
@@ -264,22 +265,15 @@ async fn read_state(
             .filter(|listed| is_reachable(listed))
         {
             // The others are in the registry.
-            let is_listed = |own: &&InstanceState| {
-                listed
-                    .detail
-                    .identity
-                    .as_ref()
-                    .is_some_and(|identity| identity.id == own.id)
-            };
-            let Some(instance) = instances.iter().find(is_listed) else {
+            let Some(instance) = instances.iter().find(|own| own.id == listed.id) else {
                 continue;
             };
             // Clients that do not get this instance cannot miss it.
             reaches_host |= has_address(listed, reader);
-            state.serves_host |= listed.detail.instance.served || listed.only_in_dns;
+            state.serves_host |= listed.served || listed.only_in_dns;
             state.awaits_host |= !instance.is_drained && !is_healthy(listed);
             if has_address(listed, reader) && (instance.is_drained || is_healthy(listed)) {
-                let own_tags = listed.detail.instance.tags.iter();
+                let own_tags = listed.tags.iter();
                 tags.extend(own_tags.filter(|tag| !is_version(tag)).cloned());
             }
         }
@@ -288,14 +282,12 @@ async fn read_state(
     let mut pages = Pages::below(format!("{service}/"));
     while (state.needs_host || !tags.is_empty()) && pages.has_more() {
         for listed in pages.read(connection, reader).await? {
-            let identity = listed.detail.identity.as_ref();
-            let is_spared = identity.is_some_and(|identity| others.contains(&identity.id));
-            if listed.detail.instance.host != *host || is_spared {
+            if listed.host != *host || others.contains(&listed.id) {
                 if is_substitute(&listed, reader) {
                     state.needs_host = false;
                     remove_tags_of(&listed, &mut tags);
                 }
-                state.serves_other |= listed.detail.instance.served;
+                state.serves_other |= listed.served;
             }
         }
     }
@@ -331,16 +323,13 @@ async fn read_host(
     instances.retain(is_reachable);
     let mut tags: BTreeMap<&str, BTreeSet<String>> = BTreeMap::new();
     for listed in &instances {
-        let instance = &listed.detail.instance;
-        let works = query
-            .working
-            .contains(&(instance.name.clone(), instance.port));
-        state.serves_host |= instance.served || listed.only_in_dns;
+        let works = query.working.contains(&(listed.name.clone(), listed.port));
+        state.serves_host |= listed.served || listed.only_in_dns;
         state.awaits_host |= works && !query.is_drained && !is_healthy(listed);
         if (works || is_healthy(listed)) && has_address(listed, reader) {
-            tags.entry(&instance.name)
+            tags.entry(&listed.name)
                 .or_default()
-                .extend(instance.tags.iter().cloned());
+                .extend(listed.tags.iter().cloned());
         }
     }
     if query.finds_last_instances {
@@ -366,11 +355,7 @@ async fn read_host(
         state.outdated_proxy = listeners
             .outdated_proxies
             .into_iter()
-            .find(|proxy| {
-                instances
-                    .iter()
-                    .any(|listed| proxy.affects(&listed.detail.instance.name))
-            })
+            .find(|proxy| instances.iter().any(|listed| proxy.affects(&listed.name)))
             .map(|proxy| proxy.host);
     }
     Ok(state)
@@ -393,7 +378,7 @@ async fn find_last_instance(
     let mut pages = Pages::below(format!("{service}/"));
     while missing.is_some() && pages.has_more() {
         for listed in pages.read(connection, reader).await? {
-            if listed.detail.instance.host != host && is_substitute(&listed, reader) {
+            if listed.host != host && is_substitute(&listed, reader) {
                 remove_tags_of(&listed, &mut tags);
                 missing = tags.first().cloned().map(Shortage::Tag);
             }
@@ -403,7 +388,7 @@ async fn find_last_instance(
 }
 
 fn remove_tags_of(listed: &ListedInstance, tags: &mut BTreeSet<String>) {
-    let found = &listed.detail.instance.tags;
+    let found = &listed.tags;
     tags.retain(|tag| !found.iter().any(|other| other.eq_ignore_ascii_case(tag)));
 }
 
@@ -421,16 +406,15 @@ fn is_substitute(listed: &ListedInstance, reader: &MemberInfo) -> bool {
 
 /// Only DNS can send clients to a host name. An instance without a port needs no address.
 fn has_address(listed: &ListedInstance, reader: &MemberInfo) -> bool {
-    let instance = &listed.detail.instance;
     let is_in_dns = listed.host_name.is_some() && !reader.performs("nginx");
-    !instance.addresses.is_empty() || is_in_dns || instance.port == 0
+    !listed.addresses.is_empty() || is_in_dns || listed.port == 0
 }
 
 async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {
     let request = Request::get("/api/v1/listeners")
         .body(String::new())
         .map_err(io::Error::other)?;
-    let body = fetch(connection, request, MAX_PAGE_BYTES).await?;
+    let body = connection.fetch(request, MAX_PAGE_BYTES).await?;
     serde_json::from_slice(&body).map_err(invalid_json)
 }
 
@@ -440,21 +424,17 @@ fn invalid_json(error: serde_json::Error) -> io::Error {
 }
 
 fn is_reachable(listed: &ListedInstance) -> bool {
-    let instance = &listed.detail.instance;
-    let is_withheld = instance.addresses.is_empty() && !listed.withheld_addresses.is_empty();
-    instance.served || (instance.state != MemberState::Unreachable && !is_withheld)
+    let is_withheld = listed.addresses.is_empty() && !listed.withheld_addresses.is_empty();
+    listed.served || (listed.state != MemberState::Unreachable && !is_withheld)
 }
 
 /// The last result of a silent host does not count, although clients may still get its instances.
 fn is_healthy(listed: &ListedInstance) -> bool {
-    let instance = &listed.detail.instance;
     matches!(
-        instance.status,
+        listed.status,
         ServiceStatus::Passing | ServiceStatus::Warning | ServiceStatus::Unchecked
-    ) && matches!(
-        instance.state,
-        MemberState::Reachable | MemberState::Unknown
-    ) && !listed.awaits_check
+    ) && matches!(listed.state, MemberState::Reachable | MemberState::Unknown)
+        && !listed.awaits_check
         && !listed.lost_listener
         && listed.down_since_ms.is_none()
 }
@@ -504,22 +484,20 @@ impl Pages {
         if let Some(site) = reader.site() {
             request = request.header("hivemind-site", site);
         }
-        let body = fetch(
-            connection,
-            request.body(String::new()).map_err(io::Error::other)?,
-            MAX_PAGE_BYTES,
-        )
-        .await?;
-        let mut page: ServicePage<ListedInstance> =
+        let body = connection
+            .fetch(
+                request.body(String::new()).map_err(io::Error::other)?,
+                MAX_PAGE_BYTES,
+            )
+            .await?;
+        let mut page: Services =
             serde_json::from_slice(&body).map_err(invalid_json)?;
         if !page.complete {
             return Err(io::Error::other("the reader lacks the data of some hosts"));
         }
         self.after = page.next;
-        page.services.retain(|listed| {
-            let instance = &listed.detail.instance;
-            format!("{}/{}/", instance.name, instance.host).starts_with(&self.prefix)
-        });
+        page.services
+            .retain(|listed| format!("{}/{}/", listed.name, listed.host).starts_with(&self.prefix));
         Ok(page.services)
     }
 }

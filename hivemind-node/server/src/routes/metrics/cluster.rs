@@ -9,7 +9,6 @@ use hivemind_core::internal::{Diagnosis, MAX_NAMED_HOSTS};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
-use hivemind_core::wire::feature::HOSTS_2;
 use hivemind_core::wire::region::RegionName;
 
 use super::regions::RegionList;
@@ -95,10 +94,7 @@ fn write_unknown(text: &mut MetricsText, cluster: &ClusterMetrics, regions: &Reg
             && cluster.members.iter().all(|(other, _)| other != node)
     };
     let parts = [
-        (
-            "hosts",
-            view.condition.stale || !view.cluster_state.has_feature(HOSTS_2),
-        ),
+        ("hosts", view.condition.stale),
         ("services", cluster.services().is_none()),
         (
             "problems",

@@ -14,7 +14,6 @@ use hivemind_core::regions::{
     ConsumerConfig, ConsumerStatus, Delivery, ReadStart, Record, Revision, Settlement, StreamName,
     SubjectFilter,
 };
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_services::web_hooks::WebHook;
 
 use super::streams::{STREAM, stream_name};
@@ -210,7 +209,7 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         .await?
         .into_iter()
         .find(|status| status.name == name);
-    let exists = existing.is_some();
+
     let default = existing
         .as_ref()
         .map(|status| status.config.clone())
@@ -244,7 +243,7 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
         region.require_write(stream.clone()).await?;
         start = move_without_loss(existing, wanted)?;
     }
-    let is_applied = if must_be_new && request.view()?.cluster_state.has_feature(V0_1_3) {
+    let is_applied = if must_be_new {
         region
             .propose(requests::CreateConsumer {
                 stream,
@@ -253,8 +252,6 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
                 start,
             })
             .await?
-    } else if must_be_new && exists {
-        false
     } else {
         region
             .propose(requests::ConfigureConsumer {
@@ -321,7 +318,7 @@ fn reader_id(reader: Option<&str>) -> Result<String, ApiError> {
 
 async fn extend(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("a longer time for records");
+    let region = RegionAccess::new(request);
     let body = request.body::<ExtendBody>()?;
     if body.revisions.len() > MAX_EXTENDED {
         return Err(bad_body(format!(

@@ -28,7 +28,7 @@ async fn confirm(request: &RequestContext) -> Result<Response, ApiError> {
     }
     let view = request.view()?;
     let date = request.app.handle.wall_time();
-    let region = RegionAccess::new(request).with_purpose("a confirmation of the date");
+    let region = RegionAccess::new(request);
     let mut confirmed = ConfirmedDate::default();
     confirmed.changed = region
         .propose(requests::ConfirmDate {

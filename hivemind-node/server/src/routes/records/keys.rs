@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use axum::http::header;
 use axum::response::Response;
-use hivemind_api::internal::ConsulSwitch;
-use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Permitted, Written};
+use hivemind_api::ConsulSwitch;
+use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Written};
 use hivemind_client::internal::{PROBLEM_HOOK_KEYS, Query, requests};
-use hivemind_client::later::{LeftOut, PROTECTED};
+use hivemind_client::later::PROTECTED;
 use hivemind_client::{Consistency, RecordSelection, Records};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter,
@@ -45,7 +45,7 @@ pub(super) const KEY: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read_records::<Permitted<KeyPage>>(
+    Operation::read_records::<KeyPage>(
         "/api/v1/kv",
         "listKeys",
         "The keys of a table, sorted, with their values",
@@ -53,7 +53,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .stream("All keys as events `record`, then `synced`, then changes as events `record` and `removed`. \
              `Last-Event-ID` resumes the stream; if changes are missing, it begins with `gap` and all keys.")
     .handled(&WithQuery(|request, query| Box::pin(keys(request, query)))),
-    Operation::read_records::<Permitted<model::KeyNames>>(
+    Operation::read_records::<model::KeyNames>(
         "/api/v1/folder",
         "listFolder",
         "The keys and directories that start with a text, without values",
@@ -61,7 +61,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled(&WithQuery(|request, query| {
         Box::pin(folder(request, query))
     })),
-    Operation::write_records::<Permitted<DeletedKeys>>(
+    Operation::write_records::<DeletedKeys>(
         Method::Delete,
         "/api/v1/kv",
         "deleteKeys",
@@ -145,14 +145,12 @@ async fn keys(request: &RequestContext, query: &KeysQuery) -> Result<Response, A
     } else {
         None
     };
-    let envelope = Permitted::new(
-        KeyPage {
-            records: Vec::new(),
-            revision: page.through.0,
-            next,
-        },
+    let envelope = KeyPage {
+        records: Vec::new(),
+        revision: page.through.0,
+        next,
         left_out,
-    );
+    };
     let json = request
         .app
         .last_key_page
@@ -175,7 +173,7 @@ route_query! {
 
 async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("a list of directories");
+    let region = RegionAccess::new(request);
     let stream = query.table.clone();
     let prefix = query.prefix.clone();
     let after = query
@@ -191,14 +189,15 @@ async fn folder(request: &RequestContext, query: &FolderQuery) -> Result<Respons
             limit: query.limit as u32,
         })
         .await?;
-    let names = model::KeyNames {
-        names: folder.names,
-        next: folder.next,
-    };
     let selection =
         RecordSelection::new(query.table.clone(), SubjectFilter::all()).with_prefix(&query.prefix);
     let left_out = region.left_out(&selection, None).await?;
-    request.respond(&view, &Permitted::new(names, left_out))
+    let names = model::KeyNames {
+        names: folder.names,
+        next: folder.next,
+        left_out,
+    };
+    request.respond(&view, &names)
 }
 
 /// The keys of a table that have a prefix and match a filter.
@@ -235,19 +234,14 @@ async fn keys_at(
         revision,
         query: Box::new(query.clone()),
     };
-    let has_feature = former.features().iter().try_for_each(|feature| {
-        region
-            .request
-            .require_feature(feature, "a list at a former revision")
-    });
-    // If nothing has changed, this needs neither the feature nor a voter.
-    if has_feature.is_err() || region.consistency() == Consistency::Stale {
+    // If nothing has changed, this needs no voter.
+    if region.consistency() == Consistency::Stale {
         let current = region.records(&query).await?;
         if current.through == revision {
             return Ok(current);
         }
     }
-    has_feature?;
+
     let page = region.page(&former, region.consistency()).await?;
     if page.has_gap {
         let detail = format!(
@@ -314,9 +308,13 @@ async fn delete_keys(
         region.left_out(&selected.records(), None).await?
     } else {
         region.check_list(&selected.records(), None).await?;
-        LeftOut::default()
+        None
     };
-    let mut deleted = DeletedKeys::new(0, more);
+    let mut deleted = DeletedKeys {
+        count: 0,
+        more,
+        left_out,
+    };
     // An earlier attempt may have deleted the keys. Then the region has its result.
     if !keys.is_empty() || request.retry.is_some() {
         let deletions = keys
@@ -325,10 +323,8 @@ async fn delete_keys(
             .collect();
         match region.write_as(&query.table, deletions, None).await {
             Ok(written) if region.client.was_repeated() => {
-                deleted = DeletedKeys::new(
-                    written.count.into(),
-                    more || keys.iter().any(|(_, revision)| *revision < written.first),
-                );
+                deleted.count = written.count.into();
+                deleted.more |= keys.iter().any(|(_, revision)| *revision < written.first);
             }
             Ok(written) => deleted.count = written.count.into(),
             // The first attempt had nothing to delete.
@@ -336,7 +332,7 @@ async fn delete_keys(
             Err(error) => return Err(error),
         }
     }
-    request.respond(&view, &Permitted::new(deleted, left_out))
+    request.respond(&view, &deleted)
 }
 
 /// A log would accept a key as a subject, but not keep it.

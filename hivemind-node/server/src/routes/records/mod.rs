@@ -26,7 +26,7 @@ use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::internal::{
     Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, Waiter, requests,
 };
-use hivemind_client::later::{ANONYMOUS, LeftOut};
+use hivemind_client::later::ANONYMOUS;
 use hivemind_client::{
     BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records,
     RegionClient, WatchCursor, Written, idempotency_key,
@@ -54,8 +54,6 @@ pub(super) struct RegionAccess<'a> {
     pub(super) client: RegionClient,
     /// Whether the client gets what this host knows if no voter responds.
     pub(super) reads_copies: bool,
-    /// What the client wants, for the error about a missing feature.
-    purpose: &'static str,
 }
 
 impl<'a> RegionAccess<'a> {
@@ -76,7 +74,6 @@ impl<'a> RegionAccess<'a> {
             request,
             client: client.with_retry(request.retry.clone()),
             reads_copies: false,
-            purpose: "this request",
         }
     }
 
@@ -98,11 +95,6 @@ impl<'a> RegionAccess<'a> {
             reads_copies: self.request.options.record_consistency != Some(Consistency::Latest),
             ..self
         }
-    }
-
-    /// Names what the client wants, such as "a purge".
-    fn with_purpose(self, purpose: &'static str) -> Self {
-        RegionAccess { purpose, ..self }
     }
 
     /// Lets the client skip the keys for which it has no grant, if it has asked for that.
@@ -136,12 +128,13 @@ impl<'a> RegionAccess<'a> {
         &self,
         selection: &RecordSelection,
         through: Option<Revision>,
-    ) -> Result<LeftOut, ApiError> {
+    ) -> Result<Option<model::LeftOut>, ApiError> {
         let keys = self.key_client();
         let read =
             keys.left_out_of_page(selection, self.needed_revision(through), self.consistency());
         let read = self.unless_offline(self.consistency(), Box::pin(read));
-        self.in_time(read, ClientError::Unavailable).await
+        let left_out = self.in_time(read, ClientError::Unavailable).await?;
+        Ok(model::LeftOut::of(left_out))
     }
 
     /// Refuses a request that would skip some of the selected keys, unless the client
@@ -241,7 +234,7 @@ impl<'a> RegionAccess<'a> {
         &self,
         request: R,
     ) -> Result<R::Reply, ApiError> {
-        self.reply_to(self.client.propose(request), ClientError::OutcomeUnknown)
+        self.in_time(self.client.propose(request), ClientError::OutcomeUnknown)
             .await
     }
 
@@ -250,23 +243,11 @@ impl<'a> RegionAccess<'a> {
         &self,
         request: R,
     ) -> Result<R::Reply, ApiError> {
-        self.reply_to(
+        self.in_time(
             self.client.read(request, self.consistency()),
             ClientError::Unavailable,
         )
         .await
-    }
-
-    async fn reply_to<T>(&self, request: Pending<'_, T>, late: ClientError) -> Result<T, ApiError> {
-        self.require_features(request.features())?;
-        self.in_time(request, late).await
-    }
-
-    /// The node would refuse the request too, but its error does not name the feature.
-    fn require_features(&self, features: &[&str]) -> Result<(), ApiError> {
-        features
-            .iter()
-            .try_for_each(|feature| self.request.require_feature(feature, self.purpose))
     }
 
     /// The position of a reader that starts here.

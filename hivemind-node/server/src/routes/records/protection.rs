@@ -30,13 +30,9 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(set(request))),
 ];
 
-fn region_of(request: &RequestContext) -> RegionAccess<'_> {
-    RegionAccess::new(request).with_purpose("the protection of a log")
-}
-
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let is_protected = region_of(request)
+    let is_protected = RegionAccess::new(request)
         .read(requests::IsProtected {
             stream: stream_name(request)?,
         })
@@ -51,7 +47,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
         stream: stream_name(request)?,
         is_protected: body.protected,
     };
-    region_of(request)
+    RegionAccess::new(request)
         .propose(command)
         .await
         .map_err(|error| match error.kind {

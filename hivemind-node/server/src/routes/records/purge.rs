@@ -37,7 +37,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::write_records::<PurgedKey>(
 
 async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("a purge");
+    let region = RegionAccess::new(request);
     let command = requests::Purge {
         stream: query.table.clone(),
         key: Subject::key(request.path_parameter(0)).map_err(bad_path)?,

@@ -14,7 +14,6 @@ use hivemind_client::{ClientError, Consistency, idempotency_key};
 use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::{Disposal, EventQueue, SetAsideSelection};
@@ -169,19 +168,16 @@ async fn queues(request: &RequestContext, query: &QueuesQuery) -> Result<Respons
     } else {
         Consistency::Stale
     };
-    let region = RegionAccess::new(request).with_purpose("a queue");
+    let region = RegionAccess::new(request);
     let reports = region
-        .reply_to(
+        .in_time(
             client.read(requests::Queues {}, consistency),
             ClientError::Unavailable,
         )
         .await?;
-    let credentials = if !reports.is_empty()
-        && view.cluster_state.has_feature(V0_1_3)
-        && request.right(&view) == Some(Right::Admin)
-    {
+    let credentials = if !reports.is_empty() && request.right(&view) == Some(Right::Admin) {
         region
-            .reply_to(
+            .in_time(
                 client.read(requests::QueueCredentials {}, consistency),
                 ClientError::Unavailable,
             )

@@ -161,7 +161,7 @@ pub(crate) fn identify(
     } else {
         user_of(client)
     };
-    Ok(Retry::of(&view, sender, &user, head, body)
+    Ok(Retry::of( sender, &user, head, body)
         .map_err(invalid)?
         .map(Arc::new))
 }

@@ -58,7 +58,7 @@ pub(crate) const ROUTES: &[Route] = &[
 ];
 
 fn region_of(request: &RequestContext) -> RegionAccess<'_> {
-    RegionAccess::new(request).with_purpose("a salvage")
+    RegionAccess::new(request)
 }
 
 fn stream_name(request: &RequestContext) -> Result<StreamName, ApiError> {

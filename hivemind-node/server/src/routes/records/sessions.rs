@@ -3,20 +3,19 @@
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_api::internal::LockName;
+use hivemind_api::LockName;
 use hivemind_api::model::{
-    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, Permitted, SessionBody,
-    SessionInfo, SessionList, StepBody, TransactionBody,
+    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo,
+    SessionList, StepBody, TransactionBody,
 };
 use hivemind_client::KeyClient;
 use hivemind_client::internal::FencedTransaction;
 use hivemind_client::later::{
-    Condition, Entries, Entry, EntryQuery, LeftOut, Session, SessionId, Step, Value,
+    Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Value,
 };
 use hivemind_client::{
     ClientError, NodeSide as _, RecordSelection, Revision, StreamName, Subject, SubjectFilter,
 };
-use hivemind_core::wire::feature::{SESSIONS, V0_1_3};
 
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};
@@ -71,7 +70,7 @@ pub(crate) const ROUTES: &[Route] = &[
     )
     .path_parameters(ID)
     .handled_by(|request| Box::pin(end(request))),
-    Operation::write_records::<Permitted<KeyEntries>>(
+    Operation::write_records::<KeyEntries>(
         Method::Post,
         "/api/v1/transactions",
         "transact",
@@ -83,7 +82,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled(&WithQuery(|request, query| {
         Box::pin(transact(request, query))
     })),
-    Operation::read_records::<Permitted<KeyEntries>>(
+    Operation::read_records::<KeyEntries>(
         "/api/v1/entries",
         "listEntries",
         "The keys of a table with their values and attributes",
@@ -93,18 +92,6 @@ pub(crate) const ROUTES: &[Route] = &[
     })),
 ];
 
-fn clients(request: &RequestContext) -> Result<(KeyClient<'_>, RegionAccess<'_>), ApiError> {
-    request.require_feature(SESSIONS, "this request")?;
-    let region = RegionAccess::new(request);
-    Ok((
-        KeyClient {
-            node: &request.app.handle,
-            region: region.client.clone(),
-        },
-        region,
-    ))
-}
-
 fn json(request: &RequestContext, body: &impl serde::Serialize) -> Response {
     request.app.handle.view().map_or_else(
         || response::json(body),
@@ -113,7 +100,8 @@ fn json(request: &RequestContext, body: &impl serde::Serialize) -> Response {
 }
 
 async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, ApiError> {
-    let (keys, region) = clients(request)?;
+    let region = RegionAccess::new(request);
+    let keys = region.key_client();
     region
         .in_time(
             keys.entries(query, region.consistency()),
@@ -167,7 +155,8 @@ async fn list(request: &RequestContext, query: &SessionsQuery) -> Result<Respons
 }
 
 async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Response, ApiError> {
-    let (keys, region) = clients(request)?;
+    let region = RegionAccess::new(request);
+    let keys = region.key_client();
     let settings: SessionBody = request.body()?;
     let ttl_ms = query.lifetime_ms;
     let SessionBody {
@@ -229,7 +218,8 @@ async fn find(request: &RequestContext) -> Result<(SessionId, SessionInfo), ApiE
 }
 
 async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
-    let (keys, region) = clients(request)?;
+    let region = RegionAccess::new(request);
+    let keys = region.key_client();
     let (id, session) = find(request).await?;
     region
         .in_time(keys.renew_session(id), ClientError::OutcomeUnknown)
@@ -239,7 +229,8 @@ async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn end(request: &RequestContext) -> Result<Response, ApiError> {
-    let (keys, region) = clients(request)?;
+    let region = RegionAccess::new(request);
+    let keys = region.key_client();
     let (id, session) = find(request).await?;
     let mut response = json(request, &session);
     retries::answer_ahead(request, &mut response).await;
@@ -288,11 +279,6 @@ async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Respo
         next,
         ..
     } = read(request, selected).await?;
-    let page = KeyEntries {
-        records: entries.iter().map(entry_json).collect(),
-        revision: through.0,
-        next: next.map(|key| key.to_string()),
-    };
     let left_out = if is_prefix {
         let selection =
             RecordSelection::new(query.table.clone(), SubjectFilter::all()).with_prefix(text);
@@ -300,9 +286,15 @@ async fn entries(request: &RequestContext, query: &EntriesQuery) -> Result<Respo
             .left_out(&selection, query.revision.is_none().then_some(through))
             .await?
     } else {
-        LeftOut::default()
+        None
     };
-    Ok(json(request, &Permitted::new(page, left_out)))
+    let page = KeyEntries {
+        records: entries.iter().map(entry_json).collect(),
+        revision: through.0,
+        next: next.map(|key| key.to_string()),
+        left_out,
+    };
+    Ok(json(request, &page))
 }
 
 fn step_of(
@@ -382,7 +374,8 @@ fn add_step(
 }
 
 async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Response, ApiError> {
-    let (keys, region) = clients(request)?;
+    let region = RegionAccess::new(request);
+    let keys = region.key_client();
     let TransactionBody { steps } = request.body()?;
     let mut transaction = FencedTransaction::new(query.table.clone());
     for (index, step) in steps.into_iter().enumerate() {
@@ -396,9 +389,6 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
                 ),
             ));
         }
-    }
-    if transaction.has_locks() {
-        request.require_feature(V0_1_3, "the action `check_lock`")?;
     }
     let outcome = acquiring::transact(&region, &keys, &transaction).await?;
     if let Some(error) = transaction.failure(&outcome) {
@@ -421,6 +411,7 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
                 .collect(),
             revision,
             next: None,
+            left_out: None,
         },
     ))
 }

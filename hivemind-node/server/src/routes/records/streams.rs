@@ -12,7 +12,6 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
-use hivemind_core::wire::feature::RECORDS_2;
 
 use super::queries::{LifetimeQuery, RecordsQuery};
 use super::reader_rights::ReaderRights;
@@ -219,11 +218,10 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let region = RegionAccess::new(request);
     let is_new = request.expected.is_some();
-    // A request that only lowers limits still drops the versions. Released clients rely on that to
-    // remove former values.
+    // A request that only lowers limits drops the versions, so that a client can remove former values.
     let raises_limit =
         config.max_age_ms > default.max_age_ms || config.max_bytes > default.max_bytes;
-    if table && raises_limit && !is_new && request.view()?.cluster_state.has_feature(RECORDS_2) {
+    if table && raises_limit && !is_new {
         keep_default_versions(&region, &name).await?;
     }
     region
@@ -284,7 +282,7 @@ async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("keeping versions");
+    let region = RegionAccess::new(request);
     let versions = region
         .read(requests::Versions {
             stream: stream_name(request)?,
@@ -295,7 +293,7 @@ async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("the rate of a stream");
+    let region = RegionAccess::new(request);
     let step_ms = 10_000;
     let steps = 30;
     let start_ms = request
@@ -326,7 +324,7 @@ async fn rate(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn put_versions(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let region = RegionAccess::new(request).with_purpose("keeping versions");
+    let region = RegionAccess::new(request);
     let kept = request.body::<KeptVersions>()?;
     region
         .propose(requests::KeepVersions {

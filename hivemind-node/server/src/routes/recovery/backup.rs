@@ -5,11 +5,11 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::Response;
-use hivemind_api::internal::{BACKUP_FAILURE, SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_api::model::ApiErrorKind::{
     BadBody, Conflict, MediaType, NoQuorum, TooSlow, Unavailable,
 };
 use hivemind_api::model::{ApiErrorKind, BackupOptions};
+use hivemind_api::{BACKUP_FAILURE, SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
 use hivemind_core::machine::BackupError;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;

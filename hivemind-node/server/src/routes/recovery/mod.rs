@@ -9,8 +9,8 @@ use std::time::Duration;
 use axum::response::Response;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, RecoveryKeyBody, RecoveryKeyResult, RecoveryOptions, RecoveryPlan,
-    RecoveryResult, WholeRecoveryPlan,
+    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan,
+    RecoveryResult,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
 use hivemind_core::internal::{is_recovered_with_cluster, stopped_state_machine};
@@ -39,7 +39,7 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_ASKED_HOSTS: usize = 64;
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<WholeRecoveryPlan>(
+    Operation::read::<RecoveryPlan>(
         "/api/v1/recovery",
         "planRecovery",
         "What this voter would keep if it continued the cluster alone",
@@ -54,7 +54,7 @@ pub(super) const ROUTES: &[Route] = &[
         "Continue the cluster with this voter alone, or follow another one that does",
     )
     .parameters(&[])
-    .required_json::<RecoveryOptions>()
+    .required_json::<RecoveryBody>()
     .handled_by(|request| Box::pin(recover(request))),
     Operation::voter_change::<RecoveryKeyResult>(
         "/api/v1/recovery/key",
@@ -128,16 +128,6 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
         |voter: &MemberInfo| running_voters().any(|(other, _)| other.node == voter.node);
     let (running_voters, lost_voters): (Vec<_>, Vec<_>) =
         other_voters(&view).partition(|voter| is_running(voter));
-    let cluster = RecoveryPlan {
-        position: format!(
-            "{}-{}",
-            view.cluster_state.epoch(),
-            statement.0.recovery.last.0
-        ),
-        lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
-        running_voters: running_voters.into_iter().map(member_ref_of).collect(),
-        statement: statement.to_string(),
-    };
     let mut regions = region_plans(&view.cluster_state, &copies);
     for (group, region) in view.cluster_state.regions() {
         if statement.0.recovery.kept_until.contains_key(group)
@@ -146,7 +136,18 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
             regions.retain(|plan| plan.name.as_deref() != Some(region.name.as_str()));
         }
     }
-    request.respond(&view, &WholeRecoveryPlan { cluster, regions })
+    let plan = RecoveryPlan {
+        position: format!(
+            "{}-{}",
+            view.cluster_state.epoch(),
+            statement.0.recovery.last.0
+        ),
+        lost_voters: lost_voters.into_iter().map(member_ref_of).collect(),
+        running_voters: running_voters.into_iter().map(member_ref_of).collect(),
+        statement: statement.to_string(),
+        regions,
+    };
+    request.respond(&view, &plan)
 }
 
 /// Fails if the state of this node rules out a recovery, whatever the other hosts say.
@@ -313,7 +314,7 @@ fn conflict(message: String) -> ApiError {
 }
 
 async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
-    let body: RecoveryOptions = request.body()?;
+    let body: RecoveryBody = request.body()?;
     let statement: RecoveryStatement = body.statement.parse().map_err(bad_body)?;
     let generation = statement.0.recovery.epoch.generation;
     let signed = statement.0.signature.is_some();

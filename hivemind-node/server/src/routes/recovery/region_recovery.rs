@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, Region, RegionCopy, RegionCopyReport, RegionCopyReports, RegionRecoveryBody,
+    ApiErrorKind, Region, RegionCopies, RegionCopy, RegionCopyReport, RegionRecoveryBody,
 };
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::{GroupId, NodeName};
@@ -15,7 +15,7 @@ use hivemind_core::wire::access::Right;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::enroll::{ask_for_copies, ask_for_copies_of_group, likely_hosts_of_copies};
+use hivemind_runtime::enroll::{ask_for_copies, likely_hosts_of_copies};
 use hivemind_services::region_copies::describe_copy;
 use tokio::time::timeout_at;
 
@@ -41,7 +41,7 @@ pub(crate) const ROUTES: &[Route] = &[
     .parameters(&[])
     .optional_json::<RegionRecoveryBody>()
     .handled_by(|request| Box::pin(recover_region(request))),
-    Operation::read::<RegionCopyReports>(
+    Operation::read::<RegionCopies>(
         "/api/v1/copies",
         "listRegionCopies",
         "The copies of regions on all hosts",
@@ -75,17 +75,18 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
             *host,
         )
     });
-    let mut list = RegionCopyReports::default();
-    list.silent_hosts = silent
-        .iter()
-        .map(|member| member.name.to_string())
-        .collect();
-    for (host, copy) in copies {
-        let mut report = RegionCopyReport::from(describe_copy(host, copy));
-        report.outvoted = copy.differs;
-        report.state_machine = copy.group.is_state_machine();
-        list.copies.push(report);
-    }
+    let reports = copies.into_iter().map(|(host, copy)| RegionCopyReport {
+        copy: describe_copy(host, copy),
+        outvoted: copy.differs,
+        state_machine: copy.group.is_state_machine(),
+    });
+    let list = RegionCopies {
+        copies: reports.collect(),
+        silent_hosts: silent
+            .iter()
+            .map(|member| member.name.to_string())
+            .collect(),
+    };
     request.respond(&view, &list)
 }
 
@@ -132,16 +133,7 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
     {
         refuse_entry_panic(request, group).await?;
     }
-    let (answers, released) = tokio::join!(
-        other_copies(request, &view),
-        copies_of_released_hosts(request, &view, &name)
-    );
-    let (mut others, silent) = answers?;
-    others.extend(
-        released
-            .into_iter()
-            .filter(|host| silent.iter().any(|member| member.node == host.node)),
-    );
+    let (others, _) = other_copies(request, &view).await?;
     let is_unknown =
         view.cluster_state.region(&name).is_none() && !name.is_global() && copy.is_none();
     if is_unknown
@@ -310,30 +302,6 @@ fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInf
         .chain(on_own_ship)
         .filter(|member| member.name != *own)
         .collect()
-}
-
-/// What the members of the first release have of the current Raft group of a region. They do not
-/// know the request for all replicas.
-async fn copies_of_released_hosts(
-    request: &RequestContext,
-    view: &View,
-    name: &RegionName,
-) -> Vec<HostCopies> {
-    let Some((group, _)) = view.cluster_state.region(name) else {
-        return Vec::new();
-    };
-    let members = likely_hosts_of_copies(&view.cluster_state)
-        .into_iter()
-        .filter(|member| member.features.is_empty());
-    let generation = view.cluster_state.epoch().generation;
-    ask_for_copies_of_group(
-        &request.app.handle.identity(),
-        members.collect(),
-        (group, name),
-        generation,
-    )
-    .await
-    .unwrap_or_default()
 }
 
 fn stopped() -> ApiError {

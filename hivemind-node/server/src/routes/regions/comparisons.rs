@@ -6,7 +6,6 @@ use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::GroupId;
 use hivemind_core::internal::{CopyChoice, surveyed_comparisons};
 use hivemind_core::wire::command::Refusal;
-use hivemind_core::wire::feature::{RECORDS_2, RECORDS_3, SESSIONS, V0_1_3};
 use hivemind_core::wire::region::RegionName;
 
 use crate::api_error::ApiError;
@@ -30,16 +29,6 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     let survey = Survey::run(request).await?;
     let view = &*survey.view;
     let group = find_group(request, &survey, body.region.as_deref())?;
-    let features: &[&str] = if group.has_records() {
-        &[V0_1_3, RECORDS_2, SESSIONS, RECORDS_3]
-    } else {
-        &[V0_1_3]
-    };
-    for feature in features {
-        view.cluster_state
-            .require_feature(Some(feature))
-            .map_err(|refusal| refusal_error(request, &refusal))?;
-    }
     if let Some(ship) = survey.other_ship(group) {
         return Err(ApiError::new(
             ApiErrorKind::Conflict,

@@ -11,7 +11,6 @@ use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{RECORDS_3, SITES};
 use hivemind_core::wire::region::RegionName;
 use tokio::time::{sleep, timeout_at};
 
@@ -71,11 +70,6 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
     let body: TransferBody = request.body()?;
     let survey = Survey::run(request).await?;
     let view = &*survey.view;
-    for feature in [SITES, RECORDS_3] {
-        view.cluster_state
-            .require_feature(Some(feature))
-            .map_err(|refusal| refusal_error(request, &refusal))?;
-    }
     let group = survey.find(request, &region)?;
     let requested = body
         .target

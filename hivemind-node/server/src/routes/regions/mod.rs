@@ -8,8 +8,7 @@ use std::sync::Arc;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, GroupReports, Region, RegionHost, RegionOptions, RegionReport, RegionSize,
-    WithProgress,
+    ApiErrorKind, Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions,
 };
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::view::View;
@@ -37,13 +36,13 @@ pub(super) const REGION_NAME: Parameter = Parameter::in_path(
 );
 
 pub(super) const ROUTES: &[Route] = &[
-    Operation::read::<GroupReports>(
+    Operation::read::<Regions>(
         "/api/v1/regions",
         "listRegions",
         "The regions and the state machines, sorted by name",
     )
     .handled_by(|request| Box::pin(regions(request))),
-    Operation::read::<WithProgress<RegionReport>>(
+    Operation::read::<RegionDetail>(
         "/api/v1/regions/{region}",
         "getRegion",
         "One region or state machine, and the hosts that take part in it",
@@ -59,7 +58,7 @@ pub(super) const ROUTES: &[Route] = &[
     .method(Method::Put)
     .path_parameters(&[REGION_NAME])
     .parameters(&[])
-    .optional_json::<RegionOptions>()
+    .optional_json::<RegionBody>()
     .handled_by(|request| Box::pin(create_region(request))),
     Operation::voter_change::<Region>(
         "/api/v1/regions/{region}",
@@ -83,7 +82,7 @@ pub(super) const ROUTES: &[Route] = &[
 
 async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
     let survey = Survey::run(request).await?;
-    let mut list = GroupReports::default();
+    let mut list = Regions::default();
     for &group in survey.names.keys() {
         // Clients ask each of the regions for its streams.
         let part = if group.has_records() {
@@ -94,7 +93,7 @@ async fn regions(request: &RequestContext) -> Result<Response, ApiError> {
         part.push(report(request, &survey, group).await);
     }
     for part in [&mut list.regions, &mut list.state_machines] {
-        part.sort_by(|one, other| one.region.name.cmp(&other.region.name));
+        part.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     }
     request.respond(&survey.view, &list)
 }
@@ -112,23 +111,23 @@ async fn region(request: &RequestContext) -> Result<Response, ApiError> {
         .placements()
         .into_iter()
         .filter(|placement| placement.region.as_deref() == Some(name.as_str()));
-    let mut shown = WithProgress::new(report, progress.collect(), placements.collect());
-    shown.comparisons = survey.comparisons();
-    shown
-        .comparisons
-        .retain(|comparison| comparison.region.as_deref() == Some(name.as_str()));
-    if group.is_state_machine() {
-        shown.state_machines = survey.state_machines();
-        shown
-            .state_machines
-            .retain(|machine| machine.name == name.as_str());
-    }
+    let mut comparisons = survey.comparisons();
+    comparisons.retain(|comparison| comparison.region.as_deref() == Some(name.as_str()));
+    let mut state_machines = survey.state_machines();
+    state_machines.retain(|machine| group.is_state_machine() && machine.name == name.as_str());
+    let shown = RegionDetail {
+        region: report,
+        progress: progress.collect(),
+        placements: placements.collect(),
+        comparisons,
+        state_machines,
+    };
     request.respond(&survey.view, &shown)
 }
 
 async fn create_region(request: &RequestContext) -> Result<Response, ApiError> {
     let name = region_name(request)?;
-    let body: RegionOptions = request.body()?;
+    let body: RegionBody = request.body()?;
     let voters = body.voters.unwrap_or(DEFAULT_VOTERS);
     let operation = match body.state_machine {
         true => ControlOperation::CreateStateMachine {
@@ -248,7 +247,7 @@ fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bo
     )
 }
 
-async fn report(request: &RequestContext, survey: &Survey, group: GroupId) -> RegionReport {
+async fn report(request: &RequestContext, survey: &Survey, group: GroupId) -> Region {
     let view = &*survey.view;
     let region = match view.cluster_state.regions().get(&group) {
         Some(region) => with_voters(view, region, |node| {
@@ -271,9 +270,9 @@ async fn report(request: &RequestContext, survey: &Survey, group: GroupId) -> Re
             to_model(view, &survey.names[&group], size as u64, true, voters)
         }
     };
-    RegionReport {
-        region,
+    Region {
         group: survey.group(group),
+        ..region
     }
 }
 
@@ -294,5 +293,6 @@ fn to_model(
         size,
         ready,
         hosts: hosts.collect(),
+        group: None,
     }
 }

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hivemind_api::internal::LockName;
+use hivemind_api::LockName;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::EntryName;
 use hivemind_client::internal::{Query, Waiter, Wanted, has_wait_queues};

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::internal::{LockName, LockTurn};
 use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
 use hivemind_api::registry::{EntryName, JsonObject};
+use hivemind_api::{LockName, LockTurn};
 use hivemind_client::ClientError;
 use hivemind_client::internal::{Ticket, Waiter, Wanted, has_wait_queues, requests};
 use hivemind_core::regions::{NewRecord, Record, Revision};
@@ -243,7 +243,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     // A node that is not a member yet cannot know whether there are lines.
     request.view()?;
     if !has_wait_queues(&region.client) {
-        let detail = "lines do not work during an upgrade, or from a ship to a region ashore; acquire the lease with the parameter `wait`";
+        let detail = "lines do not work from a ship to a region ashore; acquire the lease with the parameter `wait`";
         return Err(ApiError::new(ApiErrorKind::Conflict, detail));
     }
     let mut waiter = match &query.waiter {

@@ -9,7 +9,6 @@ use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
 use hivemind_client::internal::Query;
 use hivemind_core::regions::{NewRecord, ReadStart, Record, SubjectFilter};
-use hivemind_core::wire::feature::RECORDS_3;
 use hivemind_runtime::internal::Announcements;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
@@ -65,8 +64,7 @@ impl RegistryAccess<'_> {
         Ok(Master::Holder(lease.and_then(holder)))
     }
 
-    /// Removes the claim of a host that is to be written, if its service uses leases. Nodes of
-    /// version 0.1.1 would show it.
+    /// Removes the claim of a host that is to be written, if its service uses leases.
     pub(super) async fn check_claim(
         &self,
         path: &EntryPath,
@@ -75,20 +73,7 @@ impl RegistryAccess<'_> {
         let EntryPath::Host { service, .. } = path else {
             return Ok(entry);
         };
-        // They would also show it beside the holder of a later lease.
-        let is_upgraded = self
-            .request
-            .view()?
-            .cluster_state
-            .members()
-            .values()
-            .all(|member| {
-                member
-                    .features
-                    .iter()
-                    .any(|feature| feature.as_str() == RECORDS_3)
-            });
-        if entry.master().is_none() || !is_upgraded {
+        if entry.master().is_none() {
             return Ok(entry.without_master());
         }
         if !or_unseen(self.uses_leases(service).await)? {
@@ -179,8 +164,7 @@ impl RegistryAccess<'_> {
         if self.is_stale() {
             return Ok(false);
         }
-        // A lease has left no mark if the service had no host then, or if a node of version 0.1.1
-        // has granted it.
+        // A lease has left no mark if the service had no host then, or if it is from version 0.1.1.
         let filter = SubjectFilter::new(service.lease_key().as_str()).map_err(bad_path)?;
         let query = Query::Records {
             stream: self.table.clone(),

@@ -22,7 +22,6 @@ use hivemind_core::regions::{
     NewRecord, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::time::Timestamp;
-use hivemind_core::wire::feature::TIMING;
 use hivemind_runtime::registry::{is_gone, tie_to_ephemeral_host};
 use hivemind_sections::catalog::Viewpoint;
 use schemars::JsonSchema;
@@ -431,10 +430,7 @@ impl<'a> RegistryAccess<'a> {
         let node = &self.request.app.handle;
         let Some(view) = node.view() else { return };
         mark_if_private(entry, &view);
-        // Older nodes would show the field to their clients.
-        if view.cluster_state.has_feature(TIMING)
-            && let Some(boot) = node.boot()
-        {
+        if let Some(boot) = node.boot() {
             entry.set_boot(boot);
         }
         tie_to_ephemeral_host(entry, node);

@@ -10,7 +10,6 @@ use hivemind_client::internal::{Refusal, requests};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{NewRecord, ReadStart, Revision, Subject};
 use hivemind_core::wire::access::Right;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::grants::Grant;
 use hivemind_core::wire::region::RegionName;
 use hivemind_services::web_hooks::{AddressRules, ConnectError, HookSecrets, Origin, WebHook};
@@ -224,7 +223,7 @@ fn resource(request: &RequestContext, owner: HookOwner) -> Result<String, ApiErr
     }
 }
 
-/// Checks that the client may use the webhooks for problems, and that the cluster supports them.
+/// Checks that the client may use the webhooks for problems.
 fn check_problem_hooks(request: &RequestContext) -> Result<(), ApiError> {
     // The region checks only grants, and these can be switched off.
     if let Some(credential) = &request.credential {
@@ -236,9 +235,6 @@ fn check_problem_hooks(request: &RequestContext) -> Result<(), ApiError> {
         let detail = "webhooks for problems need the `admin` permission; run the command on a voter, or use a credential with that permission";
         return Err(ApiError::new(ApiErrorKind::Forbidden, detail));
     }
-    // A voter of version 0.1.2 would delete the secrets of such a hook, and would report nothing as
-    // its sender.
-    request.require_feature(V0_1_3, "a webhook for problems")?;
     Ok(())
 }
 
@@ -592,7 +588,7 @@ impl RegistryAccess<'_> {
             .or(former_secrets, self.request.app.handle.wall_time())
             .map_err(bad_body)?;
         hook.set_secrets(&secrets, former).map_err(bad_body)?;
-        if hook.can_hide_query(&*self.request.view()?) {
+        if hook.shows_query() {
             hook.hide_query(&mut secrets);
         }
         // An existing hook keeps its position.

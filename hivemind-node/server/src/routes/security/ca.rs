@@ -3,7 +3,7 @@
 use axum::response::Response;
 use hivemind_api::model::{
     ActionOutcome, ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody,
-    RotateAuthorityResult, WithLockedOut,
+    RotateAuthorityResult,
 };
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
@@ -27,13 +27,13 @@ pub(crate) const ROUTES: &[Route] = &[
         "The cluster's certificate authority (CA)",
     )
     .handled_by(|request| Box::pin(ca_status(request))),
-    Operation::voter_change::<WithLockedOut<RotateAuthorityResult>>(
+    Operation::voter_change::<RotateAuthorityResult>(
         "/api/v1/ca/rotate",
         "rotateCa",
         "Replace the CA with a new one",
     )
     .handled_by(|request| Box::pin(rotate_ca(request))),
-    Operation::voter_change::<WithLockedOut<RetireAuthorityResult>>(
+    Operation::voter_change::<RetireAuthorityResult>(
         "/api/v1/ca/retire",
         "retireFormerCa",
         "Stop trusting the former CA",
@@ -127,8 +127,9 @@ async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
             fingerprint: None,
             outcome: ActionOutcome::DryRun,
             position: view.cluster_state.position().to_string(),
+            locked_out,
         };
-        return request.respond(&view, &WithLockedOut::new(body, locked_out));
+        return request.respond(&view, &body);
     }
     let (fingerprint, position) = timeout_at(request.deadline, request.app.handle.rotate_ca())
         .await
@@ -139,11 +140,9 @@ async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
         fingerprint: Some(fingerprint.to_string()),
         outcome: ActionOutcome::Committed,
         position: position.to_string(),
+        locked_out,
     };
-    request.respond(
-        &*request.view_after_change()?,
-        &WithLockedOut::new(body, locked_out),
-    )
+    request.respond(&*request.view_after_change()?, &body)
 }
 
 fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError {
@@ -173,8 +172,9 @@ async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError
         let body = RetireAuthorityResult {
             outcome: ActionOutcome::DryRun,
             position: view.cluster_state.position().to_string(),
+            locked_out,
         };
-        return request.respond(&view, &WithLockedOut::new(body, locked_out));
+        return request.respond(&view, &body);
     }
     match timeout_at(
         request.deadline,
@@ -187,11 +187,9 @@ async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError
             let body = RetireAuthorityResult {
                 outcome: ActionOutcome::Committed,
                 position: position.to_string(),
+                locked_out,
             };
-            request.respond(
-                &*request.view_after_change()?,
-                &WithLockedOut::new(body, locked_out),
-            )
+            request.respond(&*request.view_after_change()?, &body)
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => Err(outcome_unknown()),

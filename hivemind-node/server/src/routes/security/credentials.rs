@@ -5,16 +5,15 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialDetail,
-    CredentialDetails, CredentialOptions, CredentialUse, FormerSecretEnd, LifetimeBody,
-    NewCredential, RevokeResult, Right, RightsChange, RotationBody, WithDetail,
+    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialBody,
+    CredentialDetail, CredentialRights, CredentialUse, Credentials, FormerSecretEnd, LifetimeBody,
+    NewCredential, RevokeResult, Right, RotationBody,
 };
 use hivemind_core::cluster_state::KnownCredential;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{self, CredentialId, Label};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{CREDENTIALS_2, V0_1_3};
 use hivemind_core::wire::feature_hold::held_feature;
 use hivemind_core::wire::grants::Grants;
 use hivemind_runtime::CredentialSecret;
@@ -43,33 +42,31 @@ const CREDENTIAL: Parameter = Parameter::in_path(
 const DEFAULT_OVERLAP: Duration = Duration::from_hours(24);
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read::<CredentialDetails>(
+    Operation::read::<Credentials>(
         "/api/v1/credentials",
         "listCredentials",
         "The credentials for this API",
     )
     .right(access::Right::Admin)
     .handled_by(|request| Box::pin(credentials(request))),
-    Operation::voter_change::<WithDetail<NewCredential>>(
+    Operation::voter_change::<NewCredential>(
         "/api/v1/credentials",
         "createCredential",
         "Create a credential; its secret is shown only once",
     )
     .parameters(&[DRY_RUN, IF_NONE_MATCH])
-    .required_json::<CredentialOptions>()
-    .response(ResponseBody::Json(
-        created_or_dry_run::<WithDetail<NewCredential>>,
-    ))
+    .required_json::<CredentialBody>()
+    .response(ResponseBody::Json(created_or_dry_run::<NewCredential>))
     .handled_by(|request| Box::pin(create_credential(request))),
-    Operation::voter_change::<WithDetail<ChangedCredential>>(
+    Operation::voter_change::<ChangedCredential>(
         "/api/v1/credentials/{credential}/permissions",
         "changeCredential",
         "Change what a credential allows",
     )
     .path_parameters(&[CREDENTIAL])
-    .required_json::<RightsChange>()
+    .required_json::<CredentialRights>()
     .handled_by(|request| Box::pin(change_credential(request))),
-    Operation::voter_change::<WithDetail<ChangedCredential>>(
+    Operation::voter_change::<ChangedCredential>(
         "/api/v1/credentials/{credential}/lifetime",
         "renewCredential",
         "Give a credential a new TTL, also if it has expired",
@@ -77,16 +74,14 @@ pub(crate) const ROUTES: &[Route] = &[
     .path_parameters(&[CREDENTIAL])
     .required_json::<LifetimeBody>()
     .handled_by(|request| Box::pin(renew_credential(request))),
-    Operation::voter_change::<WithDetail<NewCredential>>(
+    Operation::voter_change::<NewCredential>(
         "/api/v1/credentials/{credential}/rotate",
         "rotateCredential",
         "Give a credential a new secret, and restart its TTL",
     )
     .path_parameters(&[CREDENTIAL])
     .optional_json::<RotationBody>()
-    .response(ResponseBody::Json(
-        created_or_dry_run::<WithDetail<NewCredential>>,
-    ))
+    .response(ResponseBody::Json(created_or_dry_run::<NewCredential>))
     .handled_by(|request| Box::pin(rotate_credential(request))),
     Operation::voter_change::<RevokeResult>(
         "/api/v1/credentials/{credential}/revoke",
@@ -99,18 +94,20 @@ pub(crate) const ROUTES: &[Route] = &[
 
 async fn credentials(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let mut list = CredentialDetails::default();
-    list.uses_complete = use_reports::fetch(&request.app, &view).await;
+    let uses_complete = use_reports::fetch(&request.app, &view).await;
     let known = view
         .cluster_state
         .credential_table()
         .iter()
         .filter(|known| held_feature(known.id, known.credential).is_none());
-    list.credentials = known
+    let mut credentials: Vec<_> = known
         .map(|known| detail_json(request, &view, known))
         .collect();
-    list.credentials
-        .sort_by(|one, other| one.credential.id.cmp(&other.credential.id));
+    credentials.sort_unstable_by(|one, other| one.credential.id.cmp(&other.credential.id));
+    let list = Credentials {
+        credentials,
+        uses_complete,
+    };
     request.respond(&view, &list)
 }
 
@@ -159,7 +156,7 @@ fn parse_right(right: Right) -> access::Right {
 }
 
 async fn create_credential(request: &RequestContext) -> Result<Response, ApiError> {
-    let CredentialOptions {
+    let CredentialBody {
         label,
         right,
         grants,
@@ -186,9 +183,6 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
             ));
         }
     };
-    if monitoring || ttl.is_some() {
-        request.require_feature(CREDENTIALS_2, "a credential with a TTL or for monitoring")?;
-    }
     let must_be_new = request.expected.is_some();
     if must_be_new
         && view_for_dry_run(request)
@@ -207,7 +201,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
         return dry_run_result(request).await;
     }
     // Only the log can decide between two requests that have both passed the check above.
-    let is_unique = must_be_new && request.view()?.cluster_state.has_feature(V0_1_3);
+
     let issue = |id, hash| {
         let credential = access::Credential {
             label: valid_label.clone(),
@@ -215,7 +209,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
             right,
             grants: grants.clone(),
         };
-        match is_unique {
+        match must_be_new {
             true => ControlOperation::IssueUniqueCredential {
                 id,
                 credential,
@@ -253,8 +247,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
 }
 
 async fn rotate_credential(request: &RequestContext) -> Result<Response, ApiError> {
-    let RotationBody { overlap_s, .. } = request.body()?;
-    request.require_feature(CREDENTIALS_2, "a rotation")?;
+    let RotationBody { overlap_s } = request.body()?;
     let view = view_for_change(request).await?;
     let id = find(request, &view)?.id;
     if request.options.dry_run {
@@ -280,17 +273,18 @@ async fn respond_with_secret(
 ) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
     let unconfirmed = unconfirmed_voters(request, &view).await;
-    let result = NewCredential {
-        id: new.id.to_string(),
-        secret: new.secret.line().to_owned(),
-        unconfirmed,
-    };
     let detail = view
         .cluster_state
         .credential_table()
         .get(new.id)
         .map(|known| detail_json(request, &view, known));
-    request.respond(&view, &WithDetail::new(result, detail))
+    let result = NewCredential {
+        id: new.id.to_string(),
+        secret: new.secret.line().to_owned(),
+        unconfirmed,
+        detail,
+    };
+    request.respond(&view, &result)
 }
 
 /// The credential in the path.
@@ -324,7 +318,7 @@ async fn view_for_change(request: &RequestContext) -> Result<Arc<View>, ApiError
 
 async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
     let id = credential_id(request)?;
-    let RightsChange {
+    let CredentialRights {
         right,
         no_right,
         grants,
@@ -359,8 +353,7 @@ async fn change_credential(request: &RequestContext) -> Result<Response, ApiErro
 }
 
 async fn renew_credential(request: &RequestContext) -> Result<Response, ApiError> {
-    let LifetimeBody { ttl_s, .. } = request.body()?;
-    request.require_feature(CREDENTIALS_2, "a TTL")?;
+    let LifetimeBody { ttl_s } = request.body()?;
     let view = view_for_change(request).await?;
     let KnownCredential { id, credential, .. } = find(request, &view)?;
     apply_change(
@@ -391,6 +384,7 @@ async fn apply_change(
             outcome: ActionOutcome::DryRun,
             position,
             unconfirmed: Vec::new(),
+            detail: None,
         };
         return request.respond(&view, &result);
     }
@@ -403,18 +397,19 @@ async fn apply_change(
     request.app.handle.wait_until_visible(position).await;
     let view = request.view_after_change()?;
     let unconfirmed = unconfirmed_voters(request, &view).await;
-    let result = ChangedCredential {
-        credential,
-        outcome: ActionOutcome::Committed,
-        position: position.to_string(),
-        unconfirmed,
-    };
     let detail = view
         .cluster_state
         .credential_table()
         .get(id)
         .map(|known| detail_json(request, &view, known));
-    request.respond(&view, &WithDetail::new(result, detail))
+    let result = ChangedCredential {
+        credential,
+        outcome: ActionOutcome::Committed,
+        position: position.to_string(),
+        unconfirmed,
+        detail,
+    };
+    request.respond(&view, &result)
 }
 
 async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiError> {

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, MaybeEphemeral, NewToken, RevokeResult, RoleSectionKinds, Token,
-    TokenDetails, TokenOptions,
+    ActionOutcome, ApiErrorKind, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
 };
 use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
@@ -15,7 +14,6 @@ use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions
 use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, check_ephemeral_token};
-use hivemind_core::wire::feature::{HOSTS_2, SITES};
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::JoinTokenRequest;
@@ -43,7 +41,7 @@ const TOKEN: Parameter = Parameter::in_path(
 );
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::read::<TokenDetails>(
+    Operation::read::<Tokens>(
         "/api/v1/tokens",
         "listTokens",
         "The join tokens; only voters know them",
@@ -57,7 +55,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "createToken",
         "Create a join token; it is shown only once",
     )
-    .required_json::<TokenOptions>()
+    .required_json::<TokenBody>()
     .response(ResponseBody::Json(created_or_dry_run::<NewToken>))
     .handled_by(|request| Box::pin(create_token(request))),
     Operation::voter_change::<RevokeResult>(
@@ -94,13 +92,13 @@ async fn tokens(request: &RequestContext) -> Result<Response, ApiError> {
         expires_ms: token.expires.0,
         expires: rfc3339(token.expires),
         uses_left: token.uses,
+        ephemeral: ephemeral.contains_key(&id),
+        forget_after_s: ephemeral.get(&id).map(Duration::as_secs),
+        site: sites.get(&id).map(ToString::to_string),
     };
-    let detail = |known: TokenInfo| {
-        let forget_after = ephemeral.get(&known.id).copied();
-        let site = sites.get(&known.id).map(ToString::to_string);
-        MaybeEphemeral::new(token(known), forget_after).with_site(site)
+    let body = Tokens {
+        tokens: known_tokens.into_iter().map(token).collect(),
     };
-    let body = TokenDetails::new(known_tokens.into_iter().map(detail).collect());
     request.respond(&view, &body)
 }
 
@@ -122,7 +120,7 @@ async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<Token
 }
 
 async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
-    let TokenOptions {
+    let TokenBody {
         label,
         roles,
         publishes,
@@ -187,7 +185,7 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
         uses,
     };
     if request.options.dry_run {
-        check_dry_run(request, &spec, forget_after, site.is_some())?;
+        check_dry_run(request, &spec, forget_after)?;
         return dry_run_result(request).await;
     }
     let handle = &request.app.handle;
@@ -223,22 +221,11 @@ fn check_dry_run(
     request: &RequestContext,
     spec: &JoinTokenRequest,
     forget_after: Option<Duration>,
-    has_site: bool,
 ) -> Result<(), ApiError> {
     let refused = |refusal| refusal_error(request, &refusal);
-    let require = |feature| {
-        let view = request.view()?;
-        view.cluster_state
-            .require_feature(Some(feature))
-            .map_err(refused)
-    };
     check_token(&spec.permissions, spec.ttl, spec.uses).map_err(refused)?;
     if let Some(forget_after) = forget_after {
-        require(HOSTS_2)?;
         check_ephemeral_token(&spec.permissions, forget_after).map_err(refused)?;
-    }
-    if has_site {
-        require(SITES)?;
     }
     Ok(())
 }

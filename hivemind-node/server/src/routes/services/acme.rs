@@ -6,7 +6,6 @@ use hivemind_api::model::{
     AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeRetryBody, AcmeStatus, ActionOutcome,
     ApiErrorKind,
 };
-use hivemind_core::wire::feature::V0_1_5;
 use hivemind_services::acme::{Administration, AdministrationError};
 
 use crate::api_error::ApiError;
@@ -54,9 +53,6 @@ pub(crate) const ROUTES: &[Route] = &[
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    if !view.cluster_state.has_feature(V0_1_5) {
-        return request.respond(&view, &AcmeStatus::default());
-    }
     let status = begin(request).await?.status(&view);
     request.respond(&view, &status)
 }
@@ -91,7 +87,6 @@ async fn rotate(request: &RequestContext) -> Result<Response, ApiError> {
 
 async fn begin(request: &RequestContext) -> Result<Administration, ApiError> {
     view_for_dry_run(request).await?;
-    request.require_feature(V0_1_5, "`hivemind acme`")?;
     Ok(Administration::begin(&request.app.handle, request.options.dry_run).await?)
 }
 

@@ -2,12 +2,11 @@
 //! Consul.
 
 use axum::response::Response;
-use hivemind_api::internal::{ConsulHost, ConsulHosts};
 use hivemind_api::model::ApiErrorKind;
+use hivemind_api::{ConsulHost, ConsulHosts};
 use hivemind_core::view::View;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_sections::internal::CONSUL_ROLE;
+use hivemind_sections::CONSUL_ROLE;
 use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 
@@ -64,7 +63,7 @@ async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let mut hosts: Vec<_> = members
         .map(|member| with_membership(&view, member, ConsulHost::default()))
         .collect();
-    hosts.sort_by(|one, other| one.name.cmp(&other.name));
+    hosts.sort_unstable_by(|one, other| one.name.cmp(&other.name));
     request.respond(&view, &ConsulHosts { hosts })
 }
 
@@ -115,13 +114,7 @@ async fn show(request: &RequestContext) -> Result<Response, ApiError> {
 
 /// What to do about a member that has sent no status.
 fn advice(member: &MemberInfo) -> &'static str {
-    if member
-        .features
-        .iter()
-        .all(|feature| feature.as_str() != V0_1_3)
-    {
-        "its version has no standby; upgrade it"
-    } else if member.is_behind_nat() {
+    if member.is_behind_nat() {
         "it does not answer, and is behind NAT; run the command in its site"
     } else {
         "it does not answer; start its daemon, or delete the member"

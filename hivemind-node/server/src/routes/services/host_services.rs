@@ -9,13 +9,12 @@ use hivemind_api::model::ApiErrorKind::{
     BadBody, Conflict, MediaType, NotFound, OutcomeUnknown, TooSlow, Unavailable,
 };
 use hivemind_api::model::{
-    ApiErrorKind, DrainBody, HostServicesResult, InstanceRegistration, ReportBody, ReportedStatus,
-    ServiceChangeResult, ServiceRegistration,
+    ApiErrorKind, DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus,
+    ServiceBody,
 };
 use hivemind_client::{ApiNode as _, ClientError};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
-use hivemind_core::wire::feature::{SERVICES_2, SESSIONS};
 use hivemind_runtime::registry::own_instances;
 use hivemind_sections::catalog::{
     Change, ChangeRequest, HostServices, RegistryHost, Requester, ServiceEntry, Target,
@@ -56,7 +55,7 @@ const BODY_PROBLEMS: &[ApiErrorKind] = &[
 
 /// An operation on the service in the path.
 const fn action(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
-    Operation::change::<ServiceChangeResult>(path, id, summary)
+    Operation::change::<HostServicesResult>(path, id, summary)
         .path_parameters(&[SERVICE])
         .problems(&[NotFound, Conflict, Unavailable, OutcomeUnknown])
 }
@@ -65,19 +64,19 @@ const fn action(path: &'static str, id: &'static str, summary: &'static str) -> 
 const fn on_instance(path: &'static str, id: &'static str, summary: &'static str) -> Operation {
     Operation {
         is_about_records: true,
-        ..Operation::change::<ServiceChangeResult>(path, id, summary)
+        ..Operation::change::<HostServicesResult>(path, id, summary)
             .right(Right::Write)
             .path_parameters(&[ID])
     }
 }
 
 pub(crate) const ROUTES: &[Route] = &[
-    Operation::change::<ServiceChangeResult>(
+    Operation::change::<HostServicesResult>(
         "/api/v1/host/services",
         "addService",
         "Register a service of this node's host, or replace the registered one with this name and port",
     )
-    .required_json::<ServiceRegistration>()
+    .required_json::<ServiceBody>()
     .problems(BODY_PROBLEMS)
     .handled_by(|request| Box::pin(add_service(request))),
     action(
@@ -122,7 +121,7 @@ pub(crate) const ROUTES: &[Route] = &[
         "putInstance",
         "Register or replace an instance with an id on this node's host",
     )
-    .required_json::<InstanceRegistration>()
+    .required_json::<InstanceBody>()
     .handled_by(|request| Box::pin(add_instance(request))),
     on_instance(
         "/api/v1/host/instances/{id}/remove",
@@ -190,7 +189,7 @@ fn keys_of(body: &impl Serialize) -> Result<Map<String, Value>, ApiError> {
 }
 
 async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
-    let mut keys = keys_of(&request.body::<ServiceRegistration>()?)?;
+    let mut keys = keys_of(&request.body::<ServiceBody>()?)?;
     // The type cannot tell the missing port of a worker from the port 0, which stays an error.
     if request.body::<Map<String, Value>>()?.contains_key("port") {
         keys.entry("port").or_insert(0.into());
@@ -199,13 +198,12 @@ async fn add_service(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn add_instance(request: &RequestContext) -> Result<Response, ApiError> {
-    request.require_feature(SESSIONS, "a service with an id")?;
-    let mut keys = keys_of(&request.body::<InstanceRegistration>()?)?;
+    let mut keys = keys_of(&request.body::<InstanceBody>()?)?;
     keys.insert("id".to_owned(), request.path_parameter(0).into());
     if let Some(worker) = keys.remove("worker") {
         keys.insert("is_worker".to_owned(), worker);
     }
-    // The released list of the body can have only texts, so a program is beside it.
+    // The list of checks in the body can have only texts, so a program is beside it.
     if let Some(program) = keys.remove("check")
         && let Some(Value::Array(checks)) = keys.get_mut("checks")
     {
@@ -356,7 +354,6 @@ async fn send(
     to_host.requester = requester(request, by);
     to_host.dry_run = dry_run;
     to_host.may_defer = matches!(change, Change::Define(_));
-    to_host.needs_released_format = !view.cluster_state.has_feature(SERVICES_2);
     let mut warning = None;
     let mut incomplete = false;
     to_host.in_registry = in_registry(request, &view, &change)
@@ -427,8 +424,13 @@ async fn send(
     } else {
         concerned
     };
-    let mut result = ServiceChangeResult::new(HostServicesResult { services, dry_run }, warning);
-    result.incomplete = incomplete;
+    let mut result = HostServicesResult {
+        services,
+        dry_run,
+        warning,
+        incomplete,
+        ..HostServicesResult::default()
+    };
     if matches!(change, Change::Recheck(_)) {
         result.health = health_by_id(&response.services);
     }
@@ -443,7 +445,7 @@ async fn describe_resume(
     request: &RequestContext,
     before: &OwnDrains,
     concerned: &[ServiceSelector],
-    result: &mut ServiceChangeResult,
+    result: &mut HostServicesResult,
 ) -> Result<(), ApiError> {
     let view = request.view_after_change()?;
     let drained_host = view.member(view.node).filter(|own| own.is_drained);
@@ -451,7 +453,7 @@ async fn describe_resume(
     let Some(after) = OwnDrains::read(request).await else {
         return Ok(());
     };
-    for (name, instance) in result.result.services.iter().zip(concerned) {
+    for (name, instance) in result.services.iter().zip(concerned) {
         if !before.has_ended(instance, &after) {
             result.not_drained.push(name.clone());
         }

@@ -3,7 +3,7 @@
 
 use axum::response::Response;
 use hivemind_api::model::{ProxyRoute, ProxyRoutes};
-use hivemind_sections::internal::{ProxyHandle, RouteVerdict};
+use hivemind_sections::{ProxyHandle, RouteVerdict};
 
 use crate::api_error::ApiError;
 use crate::operation::{LOOKUP_PROBLEMS, Operation, Responder, Route};

@@ -9,7 +9,7 @@ use hivemind_api::model::{HostListeners, Listeners};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::internal::{Datacenters, DnsHandle, ProxyHandle};
+use hivemind_sections::{Datacenters, DnsHandle, ProxyHandle};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -59,14 +59,14 @@ async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
             .map(ask_with_index)
             .collect();
         let mut answers = requests.join_all().await;
-        answers.sort_by_key(|(index, _)| *index);
+        answers.sort_unstable_by_key(|(index, _)| *index);
         for answer in answers.into_iter().filter_map(|(_, answer)| answer) {
             body.hosts.extend(answer.hosts);
             body.outdated_proxies.extend(answer.outdated_proxies);
             silent.extend(answer.silent_dns_servers);
         }
     }
-    body.outdated_proxies.sort();
+    body.outdated_proxies.sort_unstable();
     body.outdated_proxies.dedup();
     silent.retain(|name| body.hosts.iter().all(|answered| answered.host != *name));
     body.silent_dns_servers = silent.into_iter().take(MAX_ASKED).collect();

@@ -15,7 +15,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{FormerHost, ListedInstance, ServicePage};
+use hivemind_api::model::{FormerHost, ListedInstance, Services};
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::names::is_same_service;
 use hivemind_services::catalog::{Catalog, can_route, keys_of};
@@ -30,7 +30,7 @@ use crate::query::route_query;
 use crate::request::context::RequestContext;
 use crate::request::response;
 
-pub(super) const ROUTES: &[Route] = &[Operation::read::<ServicePage<ListedInstance>>(
+pub(super) const ROUTES: &[Route] = &[Operation::read::<Services>(
     "/api/v1/services",
     "listServices",
     "The services that hosts publish",
@@ -99,7 +99,7 @@ async fn services(request: &RequestContext, query: &ServicesQuery) -> Result<Res
     } else {
         Vec::new()
     };
-    let body = ServicePage {
+    let body = Services {
         services,
         former,
         total: items.len() as u64,
@@ -130,7 +130,7 @@ fn select(catalog: &Catalog, all: &Instances, query: &ServicesQuery) -> Instance
         (None, None) => all.iter().collect(),
     };
     if let Some(host) = &query.on_host {
-        found.retain(|(_, listed)| listed.detail.instance.host == *host);
+        found.retain(|(_, listed)| listed.host == *host);
     }
     found
         .into_iter()
@@ -156,18 +156,17 @@ fn former_hosts(
         let Some(left_ms) = listed.down_since_ms else {
             continue;
         };
-        let instance = &listed.detail.instance;
         let new = || FormerHost {
-            host: instance.host.clone(),
+            host: listed.host.clone(),
             services: Vec::new(),
             left_ms,
         };
         let services = &mut hosts
-            .entry(instance.host.clone())
+            .entry(listed.host.clone())
             .or_insert_with(new)
             .services;
-        if services.last() != Some(&instance.name) {
-            services.push(instance.name.clone());
+        if services.last() != Some(&listed.name) {
+            services.push(listed.name.clone());
         }
     }
     hosts.extend(
@@ -188,12 +187,11 @@ fn former_hosts(
     }
     for listed in instances
         .iter()
-        .filter(|listed| listed.down_since_ms.is_some() && listed.detail.instance.served)
+        .filter(|listed| listed.down_since_ms.is_some() && listed.served)
     {
         // Clients still get this service there.
-        let instance = &listed.detail.instance;
-        if let Some(host) = hosts.get_mut(&instance.host) {
-            host.services.retain(|service| *service != instance.name);
+        if let Some(host) = hosts.get_mut(&listed.host) {
+            host.services.retain(|service| *service != listed.name);
         }
     }
     hosts

@@ -50,36 +50,34 @@ fn state_name(state: MemberState) -> String {
 
 /// `None` if the instance has no address.
 fn service_target(listed: &ListedInstance) -> Option<PrometheusTargets> {
-    let service = &listed.detail.instance;
-    let identity = listed.detail.identity.as_ref()?;
     let address = match &listed.host_name {
-        Some(name) => format!("{name}:{}", service.port),
-        None => service.address?.to_string(),
+        Some(name) => format!("{name}:{}", listed.port),
+        None => listed.address?.to_string(),
     };
-    let other_tags = identity
+    let other_tags = listed
         .all_tags
         .iter()
-        .filter(|tag| !service.tags.contains(tag));
-    let tags: Vec<&str> = service
+        .filter(|tag| !listed.tags.contains(tag));
+    let tags: Vec<&str> = listed
         .tags
         .iter()
         .chain(other_tags)
         .map(String::as_str)
         .collect();
     let labels = [
-        ("__meta_hivemind_service", service.name.clone()),
+        ("__meta_hivemind_service", listed.name.clone()),
         (
             "__meta_hivemind_written_name",
             listed.written_name().to_owned(),
         ),
-        ("__meta_hivemind_id", identity.id.clone()),
-        ("__meta_hivemind_host", service.host.clone()),
+        ("__meta_hivemind_id", listed.id.clone()),
+        ("__meta_hivemind_host", listed.host.clone()),
         // With commas at both ends, a relabeling rule finds a tag with `.*,v2,.*`.
         ("__meta_hivemind_tags", format!(",{},", tags.join(","))),
-        ("__meta_hivemind_state", state_name(service.state)),
+        ("__meta_hivemind_state", state_name(listed.state)),
     ];
     let mut target = PrometheusTargets::new(address, labels);
-    for (name, value) in &identity.meta {
+    for (name, value) in &listed.meta {
         // Prometheus refuses the whole list if one label has an invalid name.
         let name = name.replace(|char: char| !char.is_ascii_alphanumeric(), "_");
         target

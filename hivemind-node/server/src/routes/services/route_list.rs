@@ -7,8 +7,7 @@ use axum::response::Response;
 use hivemind_api::model::{
     HttpRouteList, ListedRoute, ProxyGuard, ProxyRouteState, ProxyRouteStates, RouteOnProxy,
 };
-use hivemind_sections::internal::RouteContent;
-use hivemind_sections::{HttpRoutes, Section as _};
+use hivemind_sections::{HttpRoutes, RouteContent, Section as _};
 use hivemind_services::catalog::Catalog;
 
 use crate::api_error::ApiError;

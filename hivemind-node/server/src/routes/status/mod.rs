@@ -8,9 +8,7 @@ pub(crate) mod templates;
 use std::time::{Duration, SystemTime};
 
 use axum::response::Response;
-use hivemind_api::model::{
-    Certificate, Condition, Located, MemberRef, Phase, Role, Status, StatusReport, TableCopy,
-};
+use hivemind_api::model::{Certificate, Condition, MemberRef, Phase, Role, Status, TableCopy};
 use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::{machine, view};
@@ -27,7 +25,7 @@ use crate::request::response;
 
 pub(super) const ROUTES: &[Route] =
     &[
-        Operation::read::<StatusReport>("/api/v1/status", "getStatus", "The status of the node")
+        Operation::read::<Status>("/api/v1/status", "getStatus", "The status of the node")
             .handled_by(|request| Box::pin(status(request))),
     ];
 
@@ -55,6 +53,10 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
                 .any(|admitted| admitted.name == role.spec.name)
         })
     };
+    let site = member.and_then(|member| member.site());
+    // Only the role `host` publishes the labels, but each node knows its own.
+    let mut own = hivemind_sections::catalog::HostServices::default();
+    own.labels = app.handle.labels();
     let body = Status {
         version: VERSION.to_owned(),
         name: machine.name.to_string(),
@@ -97,16 +99,12 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
             .into_iter()
             .map(|report| role(is_admitted(&report), report))
             .collect(),
+        site: site.map(str::to_owned),
+        cut_off: site.is_some() && machine.condition.degraded,
+        labels: own.label_values(),
+        state_machines: view.as_deref().map(own_state_machines).unwrap_or_default(),
     };
-    let site = member.and_then(|member| member.site());
-    let is_cut_off = site.is_some() && machine.condition.degraded;
-    // Only the role `host` publishes the labels, but each node knows its own.
-    let mut own = hivemind_sections::catalog::HostServices::default();
-    own.labels = app.handle.labels();
-    let mut report =
-        StatusReport::from(Located::new(body, site, is_cut_off).with_labels(own.label_values()));
-    report.state_machines = view.as_deref().map(own_state_machines).unwrap_or_default();
-    let response = response::json(&report);
+    let response = response::json(&body);
     Ok(match view {
         Some(view) => response::with_view_headers(app, &view, response),
         None => response,

@@ -12,6 +12,7 @@ use hivemind_api::rfc3339;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
+use hivemind_services::catalog::member_json;
 
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
@@ -20,7 +21,7 @@ use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
 use crate::request::response;
 use crate::routes::lists::has_all_configs;
-use crate::routes::members::located_member;
+
 use crate::state::AppState;
 
 /// The number of events on the page.
@@ -76,7 +77,7 @@ async fn status_page(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let problems = cluster_problems(request)
         .await
-        .and_then(|list| list.causes)
+        .map(|list| list.causes)
         .unwrap_or_default();
     let mut html = String::new();
     // Writing to a string cannot fail.
@@ -238,16 +239,16 @@ fn describe_event(event: &LoggedEvent) -> String {
 fn members(html: &mut String, view: &View) -> fmt::Result {
     html.push_str("<h2>Members</h2>\n<table>\n<tr><th>Name<th>Id<th>State<th>Roles<th>Vote<th>Addresses</tr>\n");
     let mut members: Vec<_> = view.cluster_state.members().values().collect();
-    members.sort_by(|a, b| a.name.cmp(&b.name));
+    members.sort_unstable_by(|a, b| a.name.cmp(&b.name));
     for member in members.iter().take(MAX_ROWS) {
-        let located = located_member(view, member);
-        let site = located
+        let member = member_json(view, member);
+        let site = member
             .site
-            .map(|site| format!(" ({})", Escaped(&site)))
+            .as_ref()
+            .map(|site| format!(" ({})", Escaped(site)))
             .unwrap_or_default();
-        let member = located.item;
         let (class, state) = state(member.state);
-        let state = if located.cut_off { "cut off" } else { state };
+        let state = if member.cut_off { "cut off" } else { state };
         let drained = match &member.drain_reason {
             Some(reason) => format!(", drained: {}", Escaped(reason)),
             None if member.drained => ", drained".to_owned(),
@@ -291,33 +292,32 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
         .map(|catalog| catalog.listed)
         .unwrap_or_default();
     for listed in services.values().take(MAX_ROWS) {
-        let service = &listed.detail.instance;
-        let (class, state) = match service.status {
+        let (class, state) = match listed.status {
             _ if listed.failure_behind_drain().is_some() => ("bad", "health check fails; drained"),
             _ if listed.awaits_check => ("wait", "awaits its health check"),
             _ if listed.flapping => ("bad", "flaps"),
             _ if listed.lost_listener => ("bad", "has stopped listening"),
-            ServiceStatus::Unknown => state(service.state),
+            ServiceStatus::Unknown => state(listed.state),
             ServiceStatus::Passing => ("good", "passing"),
             ServiceStatus::Failing => ("bad", "health check fails"),
             ServiceStatus::Unchecked
             | ServiceStatus::Warning
             | ServiceStatus::Draining
-            | ServiceStatus::Maintenance => ("wait", service.status.name()),
+            | ServiceStatus::Maintenance => ("wait", listed.status.name()),
         };
-        let detail = match service.status {
-            ServiceStatus::Draining | ServiceStatus::Maintenance if !service.output.is_empty() => {
-                format!(": {}", Escaped(&service.output))
+        let detail = match listed.status {
+            ServiceStatus::Draining | ServiceStatus::Maintenance if !listed.output.is_empty() => {
+                format!(": {}", Escaped(&listed.output))
             }
             ServiceStatus::Unknown if listed.kept => {
                 "; still used, because its port accepts connections".to_owned()
             }
-            ServiceStatus::Failing | ServiceStatus::Unknown if service.served => {
+            ServiceStatus::Failing | ServiceStatus::Unknown if listed.served => {
                 "; still used, because no instance is healthy".to_owned()
             }
             _ => String::new(),
         };
-        let addresses: Vec<String> = service
+        let addresses: Vec<String> = listed
             .addresses
             .iter()
             .chain(&listed.withheld_addresses)
@@ -326,15 +326,15 @@ fn services(html: &mut String, app: &AppState) -> fmt::Result {
         let port = if listed.worker {
             "none".to_owned()
         } else {
-            service.port.to_string()
+            listed.port.to_string()
         };
         writeln!(
             html,
             "<tr><td>{}<td>{}<td class=\"{class}\">{state}{detail}<td>{}<td>{}<td>{}</tr>",
-            Escaped(&service.name),
-            Escaped(&service.host),
+            Escaped(&listed.name),
+            Escaped(&listed.host),
             port,
-            Escaped(service.tags.join(", ")),
+            Escaped(listed.tags.join(", ")),
             addresses.join(", ")
         )?;
     }

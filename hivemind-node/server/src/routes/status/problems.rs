@@ -1,7 +1,7 @@
 //! Lists the lasting problems of the cluster.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, DiagnosedProblems, Problem};
+use hivemind_api::model::{ApiErrorKind, Problem, Problems};
 use hivemind_api::rfc3339;
 use hivemind_core::problem;
 use tokio::time::timeout_at;
@@ -10,7 +10,7 @@ use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
 
-pub(crate) const ROUTES: &[Route] = &[Operation::read::<DiagnosedProblems>(
+pub(crate) const ROUTES: &[Route] = &[Operation::read::<Problems>(
     "/api/v1/problems",
     "listProblems",
     "The lasting problems of the whole cluster",
@@ -24,11 +24,11 @@ async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 /// `None` if the node has stopped.
-pub(crate) async fn cluster_problems(request: &RequestContext) -> Option<DiagnosedProblems> {
+pub(crate) async fn cluster_problems(request: &RequestContext) -> Option<Problems> {
     let list = timeout_at(request.deadline, request.app.handle.problem_list())
         .await
         .ok()??;
-    Some(DiagnosedProblems::from(&list))
+    Some(Problems::from(&list))
 }
 
 pub(crate) fn problem_json(problem: problem::Problem) -> Problem {

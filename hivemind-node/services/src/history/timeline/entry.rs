@@ -1,7 +1,7 @@
 //! Describes occurrences for people.
 
 use hivemind_api::model::{
-    Event, LeaveReason, LoggedEvent, MemberRef, ServiceInstance, ServiceStatus, TimelineEntry,
+    Event, LeaveReason, ListedInstance, LoggedEvent, MemberRef, ServiceStatus, TimelineEntry,
     VotingStatus,
 };
 use hivemind_core::duration_text;
@@ -88,11 +88,7 @@ pub(crate) fn describe(occurrence: &Occurrence, witness: Option<&str>) -> Option
                 ..entry(time, "election", text)
             }
         }
-        Fact::InstanceChanged { old, new } => of_instance(
-            time,
-            old.as_ref().map(|old| &old.instance),
-            new.as_ref().map(|new| &new.instance),
-        )?,
+        Fact::InstanceChanged { old, new } => of_instance(time, old.as_deref(), new.as_deref())?,
         Fact::Problem(change, problem) => of_problem(time, *change, problem),
         Fact::Requested(AdminRequest {
             line,
@@ -317,8 +313,8 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
 /// `None` if nothing has changed that clients notice.
 fn of_instance(
     time: Timestamp,
-    old: Option<&ServiceInstance>,
-    new: Option<&ServiceInstance>,
+    old: Option<&ListedInstance>,
+    new: Option<&ListedInstance>,
 ) -> Option<TimelineEntry> {
     let instance = new.or(old)?;
     let (kind, failure, change) = match (old, new.map(|new| new.status)) {
@@ -341,7 +337,7 @@ fn of_instance(
             ("health", false, "is up again")
         }
     };
-    let ServiceInstance {
+    let ListedInstance {
         name, host, port, ..
     } = instance;
     let output = new

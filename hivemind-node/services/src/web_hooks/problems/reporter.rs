@@ -9,7 +9,6 @@ use hivemind_core::internal::{Diagnosis, ProblemList};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::data_folder;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -85,7 +84,7 @@ impl Reporter {
     }
 
     async fn run(&mut self) {
-        let folder = data_folder(&self.node);
+        let folder = self.node.data_folder();
         let mut store = LedgerStore::open(&self.hook, self.region.clone(), folder.as_deref()).await;
         let mut last_look = Instant::now();
         loop {

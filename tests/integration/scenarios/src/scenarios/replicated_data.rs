@@ -5,8 +5,9 @@ use super::{
     voter_count,
 };
 use crate::{ClusterHarness, timeouts};
+use hivemind_records::requests;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord, RegionAnswer, RegionCommand, RegionQuery, RegionResult, StreamName,
+    DEFAULT_TABLE, NewRecord,  StreamName,
     Subject, SubjectFilter,
 };
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -22,36 +23,30 @@ fn put<S: ClusterHarness>(cluster: &mut S, name: &str, value: &'static str) {
     let record = NewRecord::new(Subject::new(KEY).expect("a valid key"), value.into());
     let result = cluster.change_region(
         name,
-        RegionCommand::Write {
+        requests::Write {
             stream: table(),
-            records: vec![record],
+            records: vec![record].into(),
             author: name.into(),
             batch: None,
         },
     );
-    assert!(
-        matches!(result, RegionResult::Written { written: 1, .. }),
-        "{result:?}"
-    );
+    assert_eq!(result.count, 1);
 }
 
 fn get<S: ClusterHarness>(cluster: &mut S, name: &str) -> String {
     let filter = SubjectFilter::new(KEY).expect("a valid filter");
-    match cluster.ask_region(
+    let page = cluster.ask_region(
         name,
-        RegionQuery::Newest {
+        requests::Newest {
             stream: table(),
             filter,
             prefix: String::new(),
             after: None,
             limit: 1,
         },
-    ) {
-        RegionAnswer::Records { records, .. } if records.len() == 1 => {
-            String::from_utf8_lossy(&records[0].body).into_owned()
-        }
-        answer => panic!("{answer:?}"),
-    }
+    );
+assert_eq!(page.records.len(), 1, "{page:?}");
+String::from_utf8_lossy(&page.records[0].body).into_owned()
 }
 
 /// Any member can read and write them. They survive a restart of all voters, and follow when other

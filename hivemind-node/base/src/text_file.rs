@@ -3,6 +3,8 @@
 
 use std::borrow::Cow;
 
+use encoding_rs::{Encoding, UTF_8};
+use hivemind_types::printable::is_invisible;
 use thiserror::Error;
 
 /// Editors on Windows put this character at the start of a file.
@@ -11,7 +13,6 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 /// A file is neither UTF-8 nor UTF-16 with a byte order mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("it is not valid UTF-8 at byte {offset}; save it as UTF-8")]
-#[non_exhaustive]
 pub struct NotText {
     /// The number of valid bytes.
     pub offset: usize,
@@ -23,37 +24,18 @@ pub struct NotText {
 /// # Errors
 /// [`NotText`].
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
-    let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
-        let (units, odd_byte) = rest.as_chunks();
-        let text =
-            char::decode_utf16(units.iter().copied().map(unit)).collect::<Result<String, _>>();
-        match text {
-            Ok(text) if odd_byte.is_empty() => Ok(Cow::Owned(text)),
-            _ => Err(NotText { offset: 0 }),
-        }
-    };
-    match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        _ => match str::from_utf8(bytes) {
-            Ok(text) => Ok(text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text).into()),
-            Err(error) => Err(NotText {
-                offset: error.valid_up_to(),
-            }),
-        },
+    let (text, _, has_errors) = UTF_8.decode(bytes);
+    if has_errors {
+        let offset = Encoding::utf8_valid_up_to(bytes);
+        return Err(NotText { offset });
     }
+    Ok(text)
 }
 
 /// A secret that an application has read from a file itself, without the white space and the byte
 /// order mark around it.
 pub fn trimmed(text: &str) -> &str {
     text.trim_start_matches(BYTE_ORDER_MARK).trim()
-}
-
-/// Whether a character looks like a plain space, or like nothing at all.
-pub fn is_invisible(c: char) -> bool {
-    let has_no_width = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | BYTE_ORDER_MARK);
-    has_no_width || (c.is_whitespace() && !c.is_ascii())
 }
 
 /// Explains a syntax error in a line that was copied from a web page or a word processor. Names the

@@ -1,12 +1,11 @@
-//! What only the tests of hivemind need. It is not offered to applications, and may change with any
-//! version.
+//! Computes what a proxy would do, without files and without nginx.
 
 use std::path::Path;
 
-use hivemind_sections::internal::MissingRecords;
+use hivemind_sections::MissingRecords;
 
 use crate::config::ProxyConfig;
-pub use crate::guards::Guards;
+use crate::guards::Guards;
 use crate::include::Include;
 use crate::includes::{IncludeVersions, Includes};
 use crate::protections::Protections;
