@@ -5,7 +5,6 @@ It takes about 25 minutes, 7 GB in the folder for temporary files, and 3 GB of m
 In `large`, a voter may receive 64 MB after a flipped bit, and 400 MB to catch up.
 In `history`, a put may take 1.3 times the CPU time of a young table's.
 In `background` and `verify`, a write may wait 0.3 s, and there may be no election.
-In `rate`, comparing may cost a twentieth of the puts.
 A voter may have 150 MB of memory in `memory`, `long-keys` and `churn`, and 300 MB in `bulk`.
 In `churn`, its memory may grow by a twentieth in the last quarter.
 """
@@ -21,10 +20,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from comparing import rate, verify
+from comparing import verify
 from drill.plan import parse_duration
 from filling import BATCH, MB, create, fill, fill_megabytes
-from harness import PROGRAMS, Cluster, CommandError, Node, three_voters, wait_until
+from harness import Cluster, CommandError, Node, three_voters, wait_until
 from harness.disk import Files
 from harness.report import Figure, Figures, caught, report
 from memory import bulk_load, churn, large_region, long_keys
@@ -144,7 +143,6 @@ ROWS: dict[str, Callable[[argparse.Namespace], Figures]] = {
     "large": lambda _: large(),
     "history": lambda _: history(),
     "background": lambda _: background(),
-    "rate": lambda options: rate(options.turns, options.baseline),
     "verify": lambda options: verify(options.megabytes),
     "memory": lambda options: large_region(options.megabytes),
     "bulk": lambda options: bulk_load(options.megabytes),
@@ -162,8 +160,6 @@ def positive(text: str) -> int:
 def main() -> int:
     parser = argparse.ArgumentParser("benches/healing/run", description=__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("--only", choices=ROWS, nargs="+", default=[row for row in ROWS if row != "churn"], help="the rows to measure")
-    parser.add_argument("--turns", type=positive, default=30, help="of each cluster in the row `rate`")
-    parser.add_argument("--baseline", type=Path, default=PROGRAMS, help="the folder with the programs that do not compare in that row")
     parser.add_argument("--megabytes", type=positive, default=2_000, help="of the region in the rows `verify`, `memory` and `bulk`")
     parser.add_argument("--keys", type=positive, default=10_000, help="of the row `long-keys`")
     parser.add_argument("--duration", type=parse_duration, default="1h", help="of the row `churn`")

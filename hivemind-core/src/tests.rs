@@ -10,11 +10,11 @@ use hivemind_records::layouts::{RegionAnswer, RegionCommand, RegionQuery, Region
 use hivemind_types::testing::{Format, Sampler};
 use serde::{Deserialize, Serialize};
 
-use crate::wire::command::{Outcome, Proposal};
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
 use crate::keys::Purpose;
 use crate::node_message::{NodeFrame, NodeMessage};
+use crate::wire::command::{Outcome, Proposal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{Checkpoint, Event, LogEvent};
 use crate::wire::host_config::{HeldConfig, HostConfig};
@@ -262,4 +262,3 @@ fn the_comparison_of_encodings_finds_each_kind_of_change() {
         1
     );
 }
-

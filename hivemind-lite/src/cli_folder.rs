@@ -52,7 +52,7 @@ impl CliFolder {
 
     fn fill(folder: DataFolder) -> io::Result<Self> {
         // The rule below would also allow reboots.
-        hivemind_runtime::internal::forbid_reboots();
+        hivemind_runtime::forbid_reboots();
         let key = SigningKey::generate();
         let mut commands = Commands::default();
         commands.allow.push(

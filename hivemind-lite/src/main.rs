@@ -63,7 +63,7 @@ fn start_and_run(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
     };
     let code = runtime.block_on(run::run_program(args, output));
     // Do not wait for the thread that reads standard input: a blocking read cannot be cancelled.
-    hivemind_runtime::internal::shut_down_promptly(runtime);
+    hivemind_runtime::shut_down_promptly(runtime);
     code
 }
 

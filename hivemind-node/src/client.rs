@@ -24,15 +24,10 @@
 //! Applications without a node use an [`HttpClient`] instead. Its clients of regions are the same
 //! type.
 
-#[doc(inline)]
-pub use hivemind_client::{
-    AddressError, ApiErrorBody, ApiErrorKind, ClientError, Consistency, ConsumerConfig,
-    ConsumerReader, ConsumerScan, ConsumerStatus, Delivery, FailedRecord, HttpClient, HttpSettings,
-    HttpSettingsError, Instance, Job, KeyValue, Leadership, Lock, LockRequest, Lost, MaybeStale,
-    NewRecord, ReadStart, ReaderSecret, Record, RecordWatcher, Records, RegionAnswer, RegionClient,
-    RegionCommand, RegionError, RegionQuery, RegionResult, Registration, Revision, Session,
-    SessionRequest, Settlement, StreamConfig, StreamName, StreamNameError, StreamStatus, Subject,
-    SubjectError, SubjectFilter, Transaction, Written, later::SessionId, retry_delay,
+pub use hivemind_client::internal::{
+    ConsumerConfig, ConsumerScan, ConsumerStatus, FailedRecord, ReaderSecret, StreamStatus,
 };
+#[doc(no_inline)]
+pub use hivemind_client::*;
 #[doc(inline)]
 pub use hivemind_runtime::{CopyPrefixes, CopyPrefixesError};

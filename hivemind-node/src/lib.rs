@@ -2,40 +2,54 @@
 
 // This crate only chooses what is public. The code is in the crates beside it.
 pub mod client;
+pub mod errors;
 pub mod http;
 #[cfg(feature = "http")]
 mod http_server;
 pub mod runs;
+pub mod settings;
 
 #[doc(inline)]
-pub use hivemind_base::config_file::{ConfigFile, InstallError, Installed};
+pub use hivemind_base::config_file::{ConfigFile, InstallError, Installed, ShellCommand};
 #[doc(inline)]
 pub use hivemind_base::supervisor::{ProblemSources, Supervisor};
 #[doc(inline)]
 pub use hivemind_core::{
     groups::CommandContext,
-    ids::{NodeId, NodeName, Position, SectionKind, Seq},
+    ids::{
+        ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position,
+        PublicKey, SectionKind, Seq,
+    },
     machine::{HaltReason, Phase, Status},
+    problem::{Finding, Problem, ProblemKind},
     role::{
-        Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, ProblemReporter,
-        PublishSectionsError, Publisher, Role, RoleContext, RoleDescriptor, RoleEvent, RoleHandle,
-        RoleRequests, RoleSettings, RoleSpec, RoleStatus, Setting, SettingError, SettingValue,
+        AnyApply, AnyDesiredState, Apply, BoxError, Check, CheckStatus, InstalledRole, Metric,
+        MetricsReader, ProblemReporter, PublishSectionsError, Publisher, Role, RoleContext,
+        RoleDescriptor, RoleEvent, RoleHandle, RoleRequests, RoleSettings, RoleSpec, RoleStatus,
+        Setting, SettingError, SettingValue,
     },
     settings::Settings,
     time::Timestamp,
     view::{Availability, Condition, View, ViewChanges},
     wire::{
-        access::{CredentialId, Label, NodePermissions, Right, RolePermissions},
-        event::{Event, LeaveReason},
+        access::{
+            AdmissionChange, CredentialChange, CredentialId, Label, NodePermissions, Right,
+            RolePermissions,
+        },
+        certificate_authority::CaChange,
+        command::Outcome,
+        event::{Event, LeaveReason, VotingStatus},
+        feature::FeatureName,
         grants::{Grant, Grants},
+        host_config::{ConfigVersion, HostConfig, Section as EncodedSection},
         member_info::MemberInfo,
-        region::{RegionName, RegionNameError},
+        region::{RegionInfo, RegionName, RegionNameError},
         site::{Location, SiteName, SiteNameError},
         timing::Timing,
     },
 };
 #[doc(inline)]
-pub use hivemind_pki::Validity;
+pub use hivemind_pki::{Fingerprint, Validity};
 #[doc(inline)]
 pub use hivemind_runtime::enroll::{JoinToken, OtherSiteError, TokenError, TokenFileError};
 #[cfg(feature = "testing")]
@@ -51,34 +65,13 @@ pub use hivemind_runtime::{
 };
 #[doc(inline)]
 pub use hivemind_sections::{
-    HostSection, IntoSections, Section, SectionError, Service, ServiceInstance, ServiceInstances,
-    ServiceSection,
+    CheckState, Health, HealthStatus, HostSection, IntoSections, Section, SectionError, Service,
+    ServiceInstance, ServiceInstances, ServiceSection, WhenAllFail, catalog::Distance,
 };
 #[doc(inline)]
-pub use hivemind_transport::TransportStats;
-
-/// The command-line tool `hivemind`.
-#[cfg(feature = "cli")]
-pub mod cli {
-    pub use hivemind_cli::{Cli, main};
-}
-
-/// The daemon `hivemind-node`.
-#[cfg(feature = "cli")]
-pub mod daemon {
-    pub use hivemind_daemon::{Args, DaemonError, ExitStatus, LogHandle, ROLES, main, run};
-}
-
-/// The daemon's `node.toml`.
-#[cfg(feature = "cli")]
-pub mod settings_file {
-    pub use hivemind_daemon::settings_file::{
-        CommandsTable, DEFAULT_CONFIG, DEFAULT_CONFIG_DIR, DEFAULT_DATA_DIR, DurationError,
-        HttpTable, InvalidSetting, LogFormat, LogLevel, LogTable, NodeSettings, SOCKET_FILE,
-        SettingsFileError, SourceAddress, SyslogServer, SyslogSource, SyslogTable, format_duration,
-        parse_duration, settings_reference, settings_template,
-    };
-}
+pub use hivemind_transport::{
+    ConnectionRefusal, DiscardReason, FrameTraffic, TrafficByChannel, TransportStats,
+};
 
 /// The manual for applications that embed a node. Its examples are compiled and run as doctests.
 #[cfg(all(doctest, feature = "testing"))]

@@ -30,8 +30,8 @@ pub use hivemind_core::{
     wire::{
         host_selector::{HostDescription, HostSelector, MethodDescription, SelectorError},
         run::{
-            End, MethodName, OutputSummary, Rollout, RunFile, RunId, RunIdError, RunSpec,
-            RunSpecError, TargetResult, TargetState,
+            End, MethodName, OutputSummary, Rollout, RunFile, RunFileError, RunId, RunIdError,
+            RunRequest, RunSpec, RunSpecError, SignedRun, TargetResult, TargetState,
         },
         run_order::{KnownHost, OutputChunk, QuestionError},
     },

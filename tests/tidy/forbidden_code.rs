@@ -1,5 +1,5 @@
 //! Forbids marks of unfinished work, ignored tests, and routes that bypass
-//! `hivemind_client::routes`.
+//! `hivemind_client::internal::routes`.
 
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
@@ -72,7 +72,13 @@ fn spelled_routes(files: &[File]) -> Vec<Finding> {
     files
         .iter()
         .filter(is_checked)
-        .flat_map(|file| file.lines(&file.text, "use `hivemind_client::routes`", spells))
+        .flat_map(|file| {
+            file.lines(
+                &file.text,
+                "use `hivemind_client::internal::routes`",
+                spells,
+            )
+        })
         .collect()
 }
 

@@ -8,7 +8,7 @@ mod documentation;
 mod floors;
 mod forbidden_code;
 mod imports;
-mod public_names;
+
 mod region_requests;
 mod released_modules;
 mod rust_source;

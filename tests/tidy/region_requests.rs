@@ -5,8 +5,13 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 
 /// The codec of regions reads the fixed texts that stand for two refusals.
 fn is_inside(file: &File) -> bool {
-    let is_product = ["hivemind-", "roles/"].iter().any(|folder| file.path.starts_with(folder));
-    let is_exempt = file.path.split(['/', '.']).any(|part| matches!(part, "codec" | "released" | "tests"));
+    let is_product = ["hivemind-", "roles/"]
+        .iter()
+        .any(|folder| file.path.starts_with(folder));
+    let is_exempt = file
+        .path
+        .split(['/', '.'])
+        .any(|part| matches!(part, "codec" | "released" | "tests"));
     is_product && !is_exempt && !file.path.starts_with("hivemind-core/types/")
 }
 

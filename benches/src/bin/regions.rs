@@ -384,7 +384,8 @@ impl Operation {
                 client
                     .propose(requests::Write {
                         stream: StreamName::new("kv")?,
-                        records: records.into(), author: "".into(),
+                        records: records.into(),
+                        author: "".into(),
                         batch: None,
                     })
                     .await?;

@@ -28,8 +28,8 @@ pub struct TestContext {
 }
 
 impl TestContext {
-    /// The context of the node [`id(counter)`](id), with the default settings. 
-pub fn new(counter: u64) -> Self {
+    /// The context of the node [`id(counter)`](id), with the default settings.
+    pub fn new(counter: u64) -> Self {
         TestContext {
             now: Now {
                 time: Time::from_origin(std::time::Duration::from_secs(1)),
@@ -44,7 +44,6 @@ pub fn new(counter: u64) -> Self {
             timers: Timers::default(),
         }
     }
-
 
     /// Borrows the fields for one call of a subsystem.
     pub fn ctx(&mut self) -> Context<'_> {
@@ -62,8 +61,8 @@ pub fn new(counter: u64) -> Self {
 
     /// Removes and returns the messages that were sent so far.
     pub fn take_transmits(&mut self) -> Vec<Transmit> {
-self.out.transmits.drain(..).collect()
-}
+        self.out.transmits.drain(..).collect()
+    }
 }
 
 /// The encoded state of a cluster with one member.

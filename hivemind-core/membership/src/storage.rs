@@ -9,14 +9,14 @@ use bytes::Bytes;
 pub use hivemind_raft::{RaftEntry, RaftSnapshot, RaftWrite, RecoveredRaftLog};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{BootNonce, ClusterId, Epoch, GroupId, NodeId, NodeName, PublicKey, Seq};
-pub use hivemind_types::internal::{
-    DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError,
-    Sizes,
-};
 use hivemind_types::problem::Problem;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::feature::{self};
 use hivemind_types::wire::host_config::SignedConfig;
+pub use hivemind_types::{
+    DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError,
+    Sizes,
+};
 use serde::{Deserialize, Serialize};
 
 /// A write that takes longer has failed. The node then stops, because others can replace a voter
@@ -196,7 +196,11 @@ pub const OLDEST_WRITTEN_FORMAT: u32 = 6;
 /// The format number that the data of a node needs in this cluster. A release that lacks an enabled
 /// feature refuses that number.
 pub fn stored_format(state: &ClusterState) -> u32 {
-    if state.has_feature(feature::V0_2_0) { 7 } else { OLDEST_WRITTEN_FORMAT }
+    if state.has_feature(feature::V0_2_0) {
+        7
+    } else {
+        OLDEST_WRITTEN_FORMAT
+    }
 }
 
 /// The maximum size of a cache entry, in bytes.

@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use hivemind_types::ReadError;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::ProposalId;
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::ReadError;
 use hivemind_types::time::Time;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::command::Proposal;

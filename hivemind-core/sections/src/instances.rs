@@ -173,7 +173,7 @@ impl ServiceInstances {
             .filter(|(health_rank, _)| tally.serves(*health_rank))
             .map(|(_, instance)| instance)
             .collect();
-        served.sort();
+        served.sort_unstable();
         served
     }
 

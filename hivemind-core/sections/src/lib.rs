@@ -64,7 +64,7 @@ pub use catalog::{
 };
 pub use codec::decode_instance;
 pub use dns_handle::DnsHandle;
-pub use hivemind_types::internal::{HostProbes, PortProbes, PortState};
+pub use hivemind_types::{HostProbes, PortProbes, PortState};
 pub use http_routes::{HttpRoutes, RouteOptions};
 pub use instances::{ServiceInstance, ServiceInstances};
 pub use limits::SectionError;

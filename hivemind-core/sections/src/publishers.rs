@@ -85,7 +85,7 @@ impl PublisherRules {
             .iter()
             .map(|entry| parse_rule(entry.as_ref()))
             .collect::<Result<Vec<_>, _>>()?;
-        rules.sort_by_key(|rule| std::cmp::Reverse(rule.zone.len()));
+        rules.sort_by_cached_key(|rule| std::cmp::Reverse(rule.zone.len()));
         Ok(PublisherRules(rules))
     }
 

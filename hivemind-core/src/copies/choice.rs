@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::cluster_state::ClusterState;
-use crate::groups::{LogEnd, RegionCopy};
+use crate::groups::LogEnd;
 use crate::ids::{GroupId, NodeId, NodeName};
 use crate::regions::GLOBAL;
 use crate::wire::region::RegionName;
@@ -84,28 +84,6 @@ pub struct HostCopies {
 }
 
 impl HostCopies {
-    /// The response of a host of the first release, which tells only about the group that it was
-    /// asked for.
-    pub fn of_one_group(
-        host: NodeName,
-        node: NodeId,
-        (group, region): (GroupId, &RegionName),
-        copy: Option<RegionCopy>,
-    ) -> Self {
-        let info = |RegionCopy { end, has_leader }| CopyInfo {
-            is_in_use: true,
-            is_replica: true,
-            has_leader,
-            ..CopyInfo::new(Some(region.clone()), group, end)
-        };
-        HostCopies {
-            host,
-            node,
-            copies: copy.map(info).into_iter().collect(),
-            stopped: BTreeSet::new(),
-        }
-    }
-
     /// The copies of a region.
     pub fn of_region<'a>(
         &'a self,
@@ -217,8 +195,7 @@ fn continuing_hosts(
         .region
         .as_ref()
         .is_some_and(|name| state.may_be_deleted_region(name, best.group));
-    let can_continue =
-        !is_replaced && !may_be_deleted ;
+    let can_continue = !is_replaced && !may_be_deleted;
     let votes = |(host, copy): &&(&HostCopies, &CopyInfo)| {
         copy.group == best.group
             && copy.is_replica
@@ -329,9 +306,7 @@ pub enum RegionRecoveryError {
     )]
     OtherContent(String),
     /// The state machine still has the voters of the cluster.
-    #[error(
-        "only `hivemind recover` continues this state machine, until the upgrade is complete"
-    )]
+    #[error("only `hivemind recover` continues this state machine, until the upgrade is complete")]
     NotARegion,
     /// The backup is not of this cluster.
     #[error("this is a backup of another cluster")]

@@ -169,10 +169,7 @@ pub(super) fn adoption(
     host: &HostView<'_>,
 ) -> Option<ControlOperation> {
     let fixed = GroupId::of_state_machine(name.as_str());
-    if !state.has_passed_gate()
-        || state.region(&name).is_some()
-        || !state.has_room_for(fixed)
-    {
+    if !state.has_passed_gate() || state.region(&name).is_some() || !state.has_room_for(fixed) {
         return None;
     }
     // The other voters probably lack the free space too, and the group works as it is.

@@ -21,7 +21,7 @@ use crate::groups::{
 };
 use crate::ids::{GroupId, WriteId};
 use crate::injected_bug::InjectedBug;
-use crate::regions::Region;
+use crate::regions::RegionState;
 use crate::settings::Settings;
 use crate::time::Time;
 
@@ -196,10 +196,10 @@ pub fn files_named_by(
 ///
 /// # Errors
 /// See [`files_named_by`].
-pub fn region_in(snapshot: &RaftSnapshot) -> Result<Region, SnapshotError> {
+pub fn region_in(snapshot: &RaftSnapshot) -> Result<RegionState, SnapshotError> {
     let snapshot = Snapshot::parse_from_carllerche_bytes(&snapshot.bytes)
         .map_err(|_| SnapshotError::Inconsistent("a malformed snapshot"))?;
-    Region::decode(snapshot_data(&snapshot.data)?)
+    RegionState::decode(snapshot_data(&snapshot.data)?)
 }
 
 impl RegionCopies {

@@ -17,7 +17,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::{OpaqueCopy, RegionCopy, snapshot_time};
 use crate::ids::{GroupId, NodeId};
 use crate::keys::Keys;
-use crate::regions::{GLOBAL, Region};
+use crate::regions::{GLOBAL, RegionState};
 use crate::time::Timestamp;
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::{RegionInfo, RegionName};
@@ -74,7 +74,13 @@ impl RegionCopies {
                     .0
                     .0
             }
-            false => host.groups.contents().data::<Region>(group)?.revision().0,
+            false => {
+                host.groups
+                    .contents()
+                    .data::<RegionState>(group)?
+                    .revision()
+                    .0
+            }
         };
         let voters = host
             .groups

@@ -27,7 +27,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::RegionPart;
 use crate::ids::{GroupId, NodeId};
 use crate::injected_bug::InjectedBug;
-use crate::regions::Region;
+use crate::regions::{created_group, new_group};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::region::{RegionInfo, RegionName};
 
@@ -90,7 +90,7 @@ impl RegionCopies {
             if !host.groups.overview().contains(group) {
                 let installed = match group.is_state_machine() {
                     true => host.groups.state_machine(group, region.name.as_str()),
-                    false => Region::created(group, region),
+                    false => created_group(group, region),
                 };
                 host.groups.regions_mut().install(installed);
             }
@@ -157,10 +157,11 @@ impl RegionCopies {
     }
 
     fn store_region_labels(&mut self) {
-self.outputs.extend(self.set_aside.store_labels().map(Output::PersistLater));
-}
+        self.outputs
+            .extend(self.set_aside.store_labels().map(Output::PersistLater));
+    }
 
-/// The cluster state of a new generation may be older than the logs of the regions again.
+    /// The cluster state of a new generation may be older than the logs of the regions again.
     pub(crate) fn on_new_generation(&mut self) {
         self.replicas.listed.clear();
         self.replicas.deleted.clear();
@@ -307,7 +308,7 @@ self.outputs.extend(self.set_aside.store_labels().map(Output::PersistLater));
                 let installed = if group.is_state_machine() {
                     host.groups.state_machine(group, name)
                 } else {
-                    Region::group(group, name)
+                    new_group(group, name)
                 };
                 host.groups.regions_mut().install(installed);
             }
@@ -471,7 +472,7 @@ self.outputs.extend(self.set_aside.store_labels().map(Output::PersistLater));
                 .any(|voter| state.is_member(*voter) && !region.has_member(*voter)),
             None => state.region(&name).is_some() || state.has_room_for(group),
         };
-        let is_possible =  state.may_adopt_region(host.node, &name, group);
+        let is_possible = state.may_adopt_region(host.node, &name, group);
         (is_needed && is_possible).then_some(ControlOperation::AdoptRegion {
             node: host.node,
             name,

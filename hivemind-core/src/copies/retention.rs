@@ -17,7 +17,7 @@ use crate::cluster_state::ClusterState;
 use crate::groups::{FrozenCopy, OpaqueCopy, probe, snapshot_time};
 use crate::ids::{GroupId, RequestId};
 use crate::injected_bug::InjectedBug;
-use crate::regions::{GLOBAL, Region};
+use crate::regions::{GLOBAL, RegionState, new_group};
 use crate::time::Timestamp;
 use crate::wire::recovery::Recovery;
 use crate::wire::region::RegionName;
@@ -75,16 +75,19 @@ impl RegionCopies {
                 end_of_log(log, snapshot_time)?,
                 OpaqueCopy::of_log(log)?.into_frozen(),
             ),
-            Some(log) => Region::group(group, "")
-                .with_files(self.files())
-                .freeze_log(node, log, host.raft_seed, &mut host.ctx)?,
+            Some(log) => new_group(group, "").with_files(self.files()).freeze_log(
+                node,
+                log,
+                host.raft_seed,
+                &mut host.ctx,
+            )?,
             None if group.is_state_machine() => {
                 host.groups.contents().freeze(group, host.ctx.keys)?
             }
             None => host
                 .groups
                 .contents()
-                .data::<Region>(group)
+                .data::<RegionState>(group)
                 .and_then(|_| host.groups.contents().freeze(group, host.ctx.keys))?,
         };
         let region = self.label_of(group, &host.view());

@@ -23,7 +23,7 @@ use crate::caught_panic::catch_panic;
 use crate::groups::{FrozenCopy, LogEnd, OpaqueCopy, SnapshotError};
 use crate::ids::{Epoch, GroupId};
 use crate::keys::Keys;
-use crate::regions::{GLOBAL, Region};
+use crate::regions::{GLOBAL, new_group};
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::region::{RegionInfo, RegionName};
@@ -132,7 +132,7 @@ impl SetAsideCopy {
         );
         let data = match &self.location {
             CopyLocation::Log { data, .. } => data,
-            CopyLocation::Slot { data, .. } => &Region::group(self.label.group, "")
+            CopyLocation::Slot { data, .. } => &new_group(self.label.group, "")
                 .with_files(files)
                 .decode_copy(data)?,
         };
@@ -333,7 +333,7 @@ pub(crate) fn copy_of_backup(
     snapshot: &[u8],
 ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
     if !group.is_state_machine() {
-        return Region::group(group, "").copy_of_snapshot(snapshot);
+        return new_group(group, "").copy_of_snapshot(snapshot);
     }
     let copy = OpaqueCopy::of_backup(snapshot)?;
     Ok((end_of_backup(copy.time()), copy.into_frozen()))

@@ -9,7 +9,7 @@ use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::message_validation::is_from_leader;
 use hivemind_raft::{GroupPanic, LogLoss, RecoverError, way_out};
 use hivemind_records::GLOBAL;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::{ProblemSubject, Symptom};
 use imbl::{OrdMap, OrdSet};
 
 use super::channel::Incoming;
@@ -563,13 +563,13 @@ impl Group {
 #[cfg(test)]
 mod tests {
     use hivemind_membership::fixture::{TestContext, id};
-use hivemind_membership::protocol::node_message::{NodeMessage};
+    use hivemind_membership::protocol::node_message::NodeMessage;
 
     use super::*;
     use crate::groups::channel::Query;
     use crate::groups::{Call, Groups};
     use crate::ids::RequestId;
-    use crate::regions::Region;
+    use crate::regions::new_group;
 
     #[test]
     fn the_requests_to_a_region_that_returns_have_new_ids() {
@@ -577,7 +577,7 @@ use hivemind_membership::protocol::node_message::{NodeMessage};
         let mut test = TestContext::new(1);
         let region = GroupId(100);
         let mut first_id = || {
-            groups.regions_mut().install(Region::group(region, "eu"));
+            groups.regions_mut().install(new_group(region, "eu"));
             groups
                 .regions_mut()
                 .set_voters(region, &BTreeSet::from([id(2)]), &BTreeSet::new());
@@ -605,10 +605,7 @@ use hivemind_membership::protocol::node_message::{NodeMessage};
 
     #[test]
     fn a_panic_of_a_replica_can_be_told_from_another_failure() {
-        let mut groups = Groups::new(vec![
-            Region::group(GroupId(1), "a"),
-            Region::group(GroupId(2), "b"),
-        ]);
+        let mut groups = Groups::new(vec![new_group(GroupId(1), "a"), new_group(GroupId(2), "b")]);
         groups.handle_failure(GroupId(1), "another cause".into());
         assert_eq!(groups.failures().panic(), None);
         groups
@@ -621,7 +618,7 @@ use hivemind_membership::protocol::node_message::{NodeMessage};
 
     #[test]
     fn a_query_that_waits_for_a_replica_goes_to_another_voter_when_that_stalls() {
-        let mut group = Group::new(Region::group(GroupId(1), "global"));
+        let mut group = Group::new(new_group(GroupId(1), "global"));
         let mut test = TestContext::new(1);
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
         group.set_members(
@@ -650,7 +647,7 @@ use hivemind_membership::protocol::node_message::{NodeMessage};
 
     #[test]
     fn a_voter_without_a_leader_and_without_others_to_ask_gives_a_query_up() {
-        let mut group = Group::new(Region::group(GroupId(1), "global"));
+        let mut group = Group::new(new_group(GroupId(1), "global"));
         let mut test = TestContext::new(1);
         group.bootstrap(id(1), &BTreeSet::from([id(1), id(2)]), 1, &mut test.ctx());
         group.set_members(&OrdMap::unit(id(1), VotingStatus::Voter));

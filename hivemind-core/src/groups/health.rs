@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use hivemind_records::internal::{Query, wire};
-use hivemind_records::{DEFAULT_TABLE, StreamName};
+use hivemind_records::{DEFAULT_TABLE, Query, StreamName, wire};
 
 use crate::ids::{GroupId, NodeId};
 use crate::node_message::comparison::ComparisonStatus;

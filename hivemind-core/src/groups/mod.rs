@@ -47,9 +47,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_records::KnownDate;
 pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
-use hivemind_records::internal::KnownDate;
 pub use hivemind_records::replicated_data::{CommandContext, ReplicatedData};
 use hivemind_records::store::{FileId, Files};
 
@@ -78,9 +78,7 @@ pub use self::replica::worker::{Task, Workers};
 pub(crate) use self::state::frozen_copy::FrozenCopy;
 pub(crate) use self::state::frozen_copy::{files_of_copy, replay_of_copy, replay_of_log};
 pub(crate) use self::state::opaque_copy::{OpaqueCopy, OpaqueLog, SavedCopy};
-pub(crate) use self::state::replicated_state::{
-     files_of_snapshot, snapshot_data, snapshot_time,
-};
+pub(crate) use self::state::replicated_state::{files_of_snapshot, snapshot_data, snapshot_time};
 use hivemind_membership::context::Context;
 use hivemind_membership::protocol::message::{GroupOutcome, GroupRequest};
 

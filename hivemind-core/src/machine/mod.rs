@@ -122,7 +122,6 @@ pub use crate::copies::{
 };
 pub use crate::groups::{Task, Workers};
 
-
 use self::effect_queue::EffectQueue;
 use self::frames::early_frames::EarlyFrames;
 use self::frames::peer_table::PeerTable;
@@ -790,7 +789,7 @@ impl Machine {
         self.phase = Phase::Stopped;
         self.timers.clear();
         self.out = Outbox::default();
-        
+
         self.effects.push(Effect::Halt(reason));
     }
 }

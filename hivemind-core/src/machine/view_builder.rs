@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_membership::configs::{ClusterContext, Configs};
-use hivemind_types::internal::{PortProbes, set_revived};
+use hivemind_types::PortProbes;
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
@@ -153,7 +153,7 @@ impl ViewBuilder {
             unreachable: cluster.unreachable.clone(),
             condition,
         };
-        set_revived(&mut view, self.revived.clone());
+        view.cluster_state.set_revived(self.revived.clone());
         let mut last_configs = configs.of_absent_hosts().clone();
         self.used_parts.retain(|host, _| {
             !changed.everything

@@ -1,7 +1,7 @@
 //! Encodes a [`PeerMessage`] as the body of a query.
 
 use hivemind_membership::protocol::codec::{MAX_DECODED_BYTES, PEER_MARKER};
-use hivemind_types::internal::{decode_room, encode_room};
+use hivemind_types::{decode_room, encode_room};
 
 use hivemind_membership::protocol::node_message::EncodedPeerMessage;
 

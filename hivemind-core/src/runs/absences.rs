@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_records::internal::Rollouts;
+use hivemind_records::Rollouts;
 
 use super::voter_view::VoterView;
 use crate::duration_text;
@@ -66,7 +66,8 @@ impl Absences {
     pub(super) fn due_mark(&self, view: VoterView<'_>, now: Time) -> Option<(RunId, NodeName)> {
         let (turn, _) = self.0.iter().find(|((id, host), since)| {
             let run = view.runs.run(*id);
-            **since + MARK_AFTER <= now && run.is_some_and(|run| !Rollouts::is_marked_absent(run, host))
+            **since + MARK_AFTER <= now
+                && run.is_some_and(|run| !Rollouts::is_marked_absent(run, host))
         })?;
         Some(turn.clone())
     }
@@ -103,4 +104,3 @@ impl Absences {
         results
     }
 }
-

@@ -14,8 +14,8 @@ use hivemind_membership::context::links::LARGE_BODY;
 use hivemind_membership::context::timers::Timer;
 use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::protocol::message::RunsMessage;
-use hivemind_records::internal::{Operation, Rollouts, TurnChange};
-use hivemind_types::internal::is_reboot;
+use hivemind_records::{Operation, Rollouts, TurnChange};
+use hivemind_types::is_reboot;
 
 use super::absences::{self, Absences};
 use super::departures::{Departures, end_of_gone_target};

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_types::internal::{is_bare_reboot, is_reboot};
+use hivemind_types::{is_bare_reboot, is_reboot};
 
 use super::allow_list::{AllowRule, REBOOT, ROLLOUT, allowed_keys, allows};
 use super::journal::Journal;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_types::internal::{ProblemSubject, Symptom, host_list};
+use hivemind_types::{ProblemSubject, Symptom, host_list};
 
 use crate::ids::NodeName;
 use crate::problem::ProblemKind;
@@ -124,13 +124,13 @@ mod tests {
     use std::sync::Arc;
 
     use hivemind_membership::fixture::FakeKeys;
-    use hivemind_records::internal::Operation;
-    use hivemind_records::internal::wire::encode_operation;
+    use hivemind_records::Operation;
+    use hivemind_records::wire::encode_operation;
 
     use super::*;
     use crate::groups::ReplicatedData as _;
     use crate::ids::{ClusterId, Digest256};
-    use crate::regions::{Region, RunCommand};
+    use crate::regions::{RegionState, RunCommand};
     use crate::time::Timestamp;
     use crate::wire::host_selector::HostDescription;
     use crate::wire::run::{
@@ -138,11 +138,11 @@ mod tests {
     };
 
     /// A region, and the cache of a voter.
-    struct Voter(Region, MissedRollouts);
+    struct Voter(RegionState, MissedRollouts);
 
     impl Voter {
         fn with_hosts(hosts: &[NodeName]) -> Self {
-            let mut voter = Voter(Region::new(), MissedRollouts::default());
+            let mut voter = Voter(RegionState::new(), MissedRollouts::default());
             for host in hosts {
                 voter.describe(host, "web");
             }

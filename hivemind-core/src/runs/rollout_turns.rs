@@ -11,8 +11,8 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_records::internal::Rollouts;
-use hivemind_types::internal::{
+use hivemind_records::Rollouts;
+use hivemind_types::{
     RolloutExt as _, Standing, Substitutes, TurnFacts, TurnPlan, is_reboot, plan_turn,
 };
 

@@ -4,19 +4,18 @@
 use std::sync::Arc;
 
 use hivemind_membership::fixture::FakeKeys;
-use hivemind_records::internal::wire::encode_operation;
-use hivemind_records::internal::{Operation, Rollouts, TurnOutlook};
-use hivemind_types::internal::is_after_reboot;
+use hivemind_records::wire::encode_operation;
+use hivemind_records::{Operation, Rollouts, TurnOutlook};
+use hivemind_types::is_after_reboot;
 
 use super::journal::MAX_ENTRIES;
 use super::*;
 use crate::groups::{Access, ReplicatedData as _};
 use crate::ids::{ClusterId, NodeName};
 use crate::keys::Keys as _;
-use crate::regions::{Region,  RunCommand, RunError};
+use crate::regions::{RegionState, RunCommand, RunError};
 use crate::settings::Settings;
 use crate::time::Timestamp;
-use crate::wire::codec;
 use crate::wire::host_selector::{HostDescription, MAX_DESCRIPTION_BYTES};
 use crate::wire::run::{
     End, Progress, Rollout, RunId, RunReport, RunRequest, RunSpec, SignedRun, TargetResult,
@@ -296,11 +295,14 @@ fn a_host_tells_a_restored_cluster_whether_it_has_started_a_command() {
     assert_eq!(host.starts, 3);
 }
 
-struct TestRegion(Region, Timestamp);
+struct TestRegion(RegionState, Timestamp);
 
 impl TestRegion {
-    fn apply(&mut self, command: Operation) -> Result<hivemind_records::Reply, hivemind_records::Refusal> {
-hivemind_records::wire::decode_result(&self.0.apply(&encode_operation(&command), self.1))
+    fn apply(
+        &mut self,
+        command: Operation,
+    ) -> Result<hivemind_records::Reply, hivemind_records::Refusal> {
+        hivemind_records::wire::decode_result(&self.0.apply(&encode_operation(&command), self.1))
             .unwrap()
     }
 
@@ -319,7 +321,8 @@ hivemind_records::wire::decode_result(&self.0.apply(&encode_operation(&command),
             author: "ops".into(),
             credential: None,
         };
-        let Ok(hivemind_records::Reply::Written(written)) = self.apply(Operation::Runs { command }) else {
+        let Ok(hivemind_records::Reply::Written(written)) = self.apply(Operation::Runs { command })
+        else {
             panic!("refused")
         };
         RunId(written.first.0)
@@ -348,7 +351,8 @@ hivemind_records::wire::decode_result(&self.0.apply(&encode_operation(&command),
                 reports,
                 revoked: Vec::new(),
             },
-        });
+        })
+        .unwrap();
     }
 
     fn states(&self, id: RunId) -> Vec<&'static str> {
@@ -379,7 +383,7 @@ fn done(status: i32) -> TargetState {
 
 #[test]
 fn hosts_take_turns_and_a_failure_stops_the_run() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let mut spec = RunSpec::program(["true"]);
     spec.at_once = 2;
     spec.stop_after = 1;
@@ -398,7 +402,7 @@ fn hosts_take_turns_and_a_failure_stops_the_run() {
 
 #[test]
 fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let mut spec = RunSpec::program(["true"]);
     spec.timeout_ms = 3_600_000;
     let first = region.send(1, spec.clone());
@@ -410,7 +414,7 @@ fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
     assert_eq!(region.states(second), ["taken", "waiting", "waiting"]);
     let mut snapshot = Vec::new();
     assert!(region.0.encode_part(&mut None, usize::MAX, &mut snapshot));
-    region.0 = Region::decode(&snapshot).unwrap();
+    region.0 = RegionState::decode(&snapshot).unwrap();
     region.wait(spec.expires_ms);
     assert_eq!(region.states(second), ["taken", "expired", "expired"]);
     region.wait(2 * spec.timeout_ms);
@@ -429,7 +433,7 @@ fn a_host_takes_the_runs_of_one_subject_in_order_until_they_expire() {
 
 #[test]
 fn two_rollouts_of_one_service_never_work_at_the_same_time() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let spec = RunSpec::program(["true"]).with_rollout(Rollout::new("web"));
     let first = region.send(1, spec.clone());
     let second = region.send(2, spec);
@@ -470,7 +474,7 @@ fn only_the_cluster_writes_the_records_about_runs() {
         author: "web1".into(),
         batch: None,
     };
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     assert_eq!(
         region
             .0
@@ -525,18 +529,20 @@ fn the_times_of_one_key_do_not_affect_the_runs_of_another() {
 
 #[test]
 fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let spec = RunSpec::program(["x".repeat(60_000)]);
     let ids: Vec<RunId> = (1..600)
         .map(|nonce| {
             let id = region.send(nonce, spec.clone());
-            region.apply(Operation::Runs {
-                command: RunCommand::Cancel {
-                    id,
-                    author: "ops".into(),
-                    is_forced: false,
-                },
-            });
+            region
+                .apply(Operation::Runs {
+                    command: RunCommand::Cancel {
+                        id,
+                        author: "ops".into(),
+                        is_forced: false,
+                    },
+                })
+                .unwrap();
             id
         })
         .collect();
@@ -549,10 +555,10 @@ fn a_cancelled_run_cannot_be_sent_again_after_it_was_removed() {
 
 #[test]
 fn a_clock_that_jumps_ahead_expires_no_run() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let id = region.send(1, RunSpec::program(["true"]));
     region.1.0 += 1 << 40;
-    region.apply(Operation::BeginTerm {});
+    region.apply(Operation::BeginTerm {}).unwrap();
     region.wait(1);
     assert_eq!(region.states(id), ["waiting"; 3]);
 }
@@ -563,7 +569,7 @@ fn a_description_of_a_host_has_a_size_limit() {
         labels: ["x".repeat(MAX_DESCRIPTION_BYTES)].into(),
         ..HostDescription::default()
     };
-    let result = TestRegion(Region::new(), NOW).apply(Operation::Runs {
+    let result = TestRegion(RegionState::new(), NOW).apply(Operation::Runs {
         command: RunCommand::Describe {
             host: name("web1"),
             description,
@@ -592,7 +598,7 @@ fn ended(end: End) -> TargetState {
 
 #[test]
 fn a_replacement_cancels_only_the_turns_of_its_service_and_hosts() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let bad = region.send(1, rollout());
     let other = region.send(2, rollout().with_rollout(Rollout::new("db")));
     region.report(bad, "web1", TAKEN);
@@ -620,7 +626,7 @@ fn a_replacement_cancels_only_the_turns_of_its_service_and_hosts() {
 
 #[test]
 fn a_turn_is_overdue_only_while_its_rollout_goes_on_without_the_host() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let first = region.send(1, rollout());
     let second = region.send(2, rollout());
     region.report(first, "web1", done(0));
@@ -635,7 +641,7 @@ fn a_turn_is_overdue_only_while_its_rollout_goes_on_without_the_host() {
 
 #[test]
 fn a_reboot_overlaps_no_other_turn_and_lets_only_a_replacement_pass() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let mut unlimited = reboot();
     unlimited.at_once = 0;
     let id = region.send(1, unlimited);
@@ -659,7 +665,7 @@ fn a_reboot_overlaps_no_other_turn_and_lets_only_a_replacement_pass() {
 
 #[test]
 fn a_reboot_skips_an_absent_host_and_stops_at_a_failure() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let id = region.send(1, reboot());
     region.report(id, "web1", ended(End::Expired));
     region.report(id, "web2", TAKEN);
@@ -712,7 +718,7 @@ fn a_reboot_needs_its_own_rule_or_any_command() {
 
 #[test]
 fn a_replacement_passes_other_services_but_never_runs_beside_them_on_a_host() {
-    let mut region = TestRegion(Region::new(), NOW);
+    let mut region = TestRegion(RegionState::new(), NOW);
     let other = region.send(1, rollout().with_rollout(Rollout::new("db")));
     region.report(other, "web1", TAKEN);
     let rollback = region.send(2, replacement());

@@ -12,8 +12,10 @@ use hivemind_core::ids::{
     Position, ProposalId, PublicKey, SectionKind, Seq,
 };
 use hivemind_core::keys::Signature;
-use hivemind_core::message::{AdmissionMessage, ClusterSnapshot, ConfigsMessage, EventBatch, EventsMessage, FailureReport, MembershipMessage, ProblemsMessage, ResumeResponse, SnapshotChunk, SnapshotChunkRequest};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
+use hivemind_core::message::{
+    AdmissionMessage, ClusterSnapshot, ConfigsMessage, EventBatch, EventsMessage, FailureReport,
+    MembershipMessage, ProblemsMessage, ResumeResponse, SnapshotChunk, SnapshotChunkRequest,
+};
 use hivemind_core::problem::{Finding, MemberProblem, Problem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{
@@ -33,6 +35,7 @@ use hivemind_core::wire::host_config::{
 use hivemind_core::wire::member_info::{JoinRequest, MemberInfo, PeerHint, RoleSpec, SignedJoin};
 use hivemind_core::wire::recovery::{Recovery, SignedRecovery};
 use hivemind_core::wire::region::{RegionInfo, RegionName};
+use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 use proptest::collection::{btree_set, vec};
 use proptest::option;
 use proptest::prelude::*;
@@ -254,13 +257,15 @@ fn permissions() -> impl Strategy<Value = NodePermissions> {
 
 fn token() -> impl Strategy<Value = ControlOperation> {
     let token = (key(), label(), permissions(), number(), any::<u32>());
-    token.prop_map(|(id, label, permissions, ttl, uses)| ControlOperation::CreateToken {
-        id,
-        label,
-        permissions,
-        ttl: Duration::from_millis(ttl),
-        uses,
-    })
+    token.prop_map(
+        |(id, label, permissions, ttl, uses)| ControlOperation::CreateToken {
+            id,
+            label,
+            permissions,
+            ttl: Duration::from_millis(ttl),
+            uses,
+        },
+    )
 }
 
 fn enrollment() -> impl Strategy<Value = SignedEnrollment> {
@@ -845,17 +850,19 @@ fn control() -> impl Strategy<Value = ControlGroupMessage> {
             }
         }),
         (bytes(), digest256(), number(), number(), bytes()).prop_map(
-            |(head, digest, total, offset, bytes)| ControlGroupMessage::SnapshotChunk(SnapshotChunk {
-                head,
-                digest,
-                total,
-                offset,
-                bytes
-            })
+            |(head, digest, total, offset, bytes)| ControlGroupMessage::SnapshotChunk(
+                SnapshotChunk {
+                    head,
+                    digest,
+                    total,
+                    offset,
+                    bytes
+                }
+            )
         ),
-        (digest256(), number()).prop_map(|(digest, offset)| ControlGroupMessage::SnapshotChunkRequest(
-            SnapshotChunkRequest { digest, offset }
-        )),
+        (digest256(), number()).prop_map(|(digest, offset)| {
+            ControlGroupMessage::SnapshotChunkRequest(SnapshotChunkRequest { digest, offset })
+        }),
     ]
 }
 

@@ -9,7 +9,7 @@ use hivemind_core::machine::{
     Backup, BackupError, ClusterBootstrap, DecodedBackup, Effect, Machine, MachineInput,
     PrebuiltCluster, RestoreError, Startup,
 };
-use hivemind_core::regions::{self, Region};
+use hivemind_core::regions::{self, global_group};
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{RecoveredState, Write};
 use hivemind_core::time::{Now, Time, Timestamp};
@@ -371,7 +371,7 @@ fn an_unusable_backup_or_a_wrong_key_changes_nothing() {
         decoded(),
         new_voter("v4", address),
         "recovery",
-        &[Region::global()],
+        &[global_group()],
     )
     .expect("a valid backup");
     assert!(writes.iter().any(|write| matches!(

@@ -8,12 +8,14 @@ use hivemind_core::frame::{Channel, Header, LeaderHeartbeat};
 use hivemind_core::ids::{BootNonce, Digest256, Epoch, Index, NeighborhoodId, NodeId, ProposalId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{MachineInput, Phase};
-use hivemind_core::message::{AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, ResumeResponse};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
+use hivemind_core::message::{
+    AdmissionMessage, ClusterSnapshot, EventsMessage, MembershipMessage, ResumeResponse,
+};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent, VotingStatus};
+use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 
 use super::network::{CLUSTER, Network, NodeKind, keys_of, seconds};
 

@@ -6,9 +6,8 @@ use bytes::Bytes;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, Revision, StreamName, Subject};
-use hivemind_records::internal::{Operation, Query, wire};
-use hivemind_records::later::{Step, Transaction, Value};
+use hivemind_core::regions::{GLOBAL, NewRecord, RegionState, Revision, StreamName, Subject};
+use hivemind_records::{Operation, Query, Step, Transaction, Value, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{CapturedFrame, Network, NodeKind, seconds};
@@ -92,7 +91,7 @@ fn result(net: &Network, request: u64) -> &Bytes {
 
 fn revision(net: &Network) -> u64 {
     net.machine("v2")
-        .group_data::<Region>(GLOBAL)
+        .group_data::<RegionState>(GLOBAL)
         .expect("a voter")
         .revision()
         .0

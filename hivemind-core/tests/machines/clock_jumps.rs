@@ -6,9 +6,9 @@ use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{GLOBAL, NewRecord, RegionState, StreamConfig, StreamName, Subject};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::internal::{KnownDate, Operation, wire};
+use hivemind_records::{KnownDate, Operation, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 use crate::problems::listed;
@@ -80,7 +80,7 @@ fn write_record(net: &mut Network, at: &str, group: GroupId) {
 fn has_record(net: &Network, at: &str, group: GroupId) -> bool {
     let mut streams = net
         .machine(at)
-        .group_data::<Region>(group)
+        .group_data::<RegionState>(group)
         .expect("a copy")
         .streams();
     streams

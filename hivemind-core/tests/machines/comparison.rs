@@ -7,16 +7,17 @@ use std::time::Duration;
 use hivemind_core::frame::{Header, STREAM_LIMIT};
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, NodeId, PublicKey, RequestId};
-use hivemind_core::internal::{
-    ComparisonFinding, ComparisonStatus, CopyChoice, Verdict, comparison, surveyed_comparisons,
-};
 use hivemind_core::machine::MachineInput;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamName, Subject};
+use hivemind_core::regions::{GLOBAL, NewRecord, RegionState, StreamName, Subject};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_core::{
+    ComparisonFinding, ComparisonStatus, CopyChoice, NodeMessage, Verdict, comparison,
+    surveyed_comparisons,
+};
+use hivemind_records::{Operation, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::frame_corpus::CorpusFrame;
@@ -126,7 +127,7 @@ fn falsify_value(net: &mut Network, received: [&str; 2]) {
 fn has_value(net: &Network, at: &str, value: &str) -> bool {
     let mut bytes = Vec::new();
     net.machine(at)
-        .group_data::<Region>(GLOBAL)
+        .group_data::<RegionState>(GLOBAL)
         .expect("a copy")
         .encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     offset_of(value, &bytes).is_some()
@@ -342,7 +343,7 @@ fn writes_cause_no_round_and_an_idle_group_sends_nothing() {
         net.captured
             .iter()
             .flatten()
-            .all(|frame| frame.released().is_some())
+            .all(|frame| !matches!(frame.decoded().message, NodeMessage::Comparison { .. }))
     );
     assert_eq!(
         status(&net, "v1", GLOBAL),
@@ -438,7 +439,12 @@ fn the_voters_still_compare_after_damaged_messages_about_an_earlier_round() {
     net.run(seconds(3));
     assert!(net.survey("v2").contains_key(&GLOBAL));
     let mut frames = net.captured.take().unwrap();
-    frames.retain(|frame| matches!(frame.decoded().message, hivemind_core::NodeMessage::Comparison { .. }));
+    frames.retain(|frame| {
+        matches!(
+            frame.decoded().message,
+            hivemind_core::NodeMessage::Comparison { .. }
+        )
+    });
 
     let mut rng = Rng::new(1);
     for frame in frames.iter().cycle().take(2_000) {

@@ -1,9 +1,9 @@
 //! A subscriber that starts applies no state before it has all its sources, and waits for none of
 //! them for ever.
 
-use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::{Source, SourceState};
 
 use super::network::{Network, NodeKind, seconds};
 use super::sites::has_problem;

@@ -5,10 +5,10 @@ use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{MachineInput, Phase, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, Region, StreamName, Subject};
+use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, RegionState, StreamName, Subject};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::{Operation, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 
@@ -88,7 +88,7 @@ pub(crate) fn restart_without(net: &mut Network, name: &str, group: GroupId) {
 
 pub(crate) fn revision(net: &Network, at: &str, group: GroupId) -> Option<u64> {
     net.machine(at)
-        .group_data::<Region>(group)
+        .group_data::<RegionState>(group)
         .map(|region| region.revision().0)
 }
 

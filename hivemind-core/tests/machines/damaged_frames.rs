@@ -9,7 +9,6 @@ use hivemind_core::ids::{BootNonce, Digest256, Index, NodeId, NodeName, Position
 use hivemind_core::keys::{Keys, Purpose};
 use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::message::{AdmissionMessage, EventsMessage, MembershipMessage, ResumeResponse};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -17,6 +16,7 @@ use hivemind_core::wire::command::{Outcome, Proposal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::{JoinRequest, SignedJoin};
+use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 use protobuf::{Message as _, ProtobufEnum as _};
 
 use super::frame_corpus::{self, CorpusFrame};

@@ -3,13 +3,13 @@
 
 use std::time::Duration;
 
+use hivemind_core::continues_outvoted_copy;
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::internal::continues_outvoted_copy;
 use hivemind_core::machine::{InputAnswer, MachineInput, RegionRecoveryError, Reply};
-use hivemind_core::regions::{GLOBAL, Region, Revision, Subject};
+use hivemind_core::regions::{GLOBAL, RegionState, Revision, Subject};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::internal::{Operation, Query, wire};
+use hivemind_records::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -352,7 +352,7 @@ fn catching_up_never_installs_a_record_that_the_leader_does_not_have() {
     net.run(Duration::from_millis(10));
     let mut content = Vec::new();
     net.machine("v3")
-        .group_data::<Region>(GLOBAL)
+        .group_data::<RegionState>(GLOBAL)
         .unwrap()
         .encode_part(&mut Default::default(), usize::MAX, &mut content);
     assert_eq!(offset_of(WRONG, &content), None);

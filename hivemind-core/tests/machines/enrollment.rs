@@ -56,7 +56,6 @@ pub(crate) fn enroll(token: &str, node: &str, node_kind: NodeKind) -> ControlOpe
 fn enrollment(token: &str, node: &str, name: &str, node_kind: NodeKind) -> Enrollment {
     let roles = match node_kind {
         NodeKind::Voter => vec![],
-        NodeKind::ConsulApi => vec![spec("consul_api", &[], &[])],
         NodeKind::Host | NodeKind::VotingHost => vec![spec("host", &["host"], &[])],
         NodeKind::RegionHost | NodeKind::RegionVoter => vec![spec("region-eu", &[], &[])],
         NodeKind::Subscriber | NodeKind::VotingSubscriber | NodeKind::PanickingRole => {
@@ -238,9 +237,10 @@ fn an_admitted_host_that_is_gone_is_a_problem_until_it_returns_or_is_evicted() {
         cluster
             .net
             .handle("v1", MachineInput::ListProblems { request });
-        let Reply::Problems { problems, .. } = &cluster.net.nodes["v1"].replies[&request] else {
+        let Reply::Problems(list) = &cluster.net.nodes["v1"].replies[&request] else {
             panic!("not a list of problems")
         };
+        let problems = list.member_problems();
         let findings = problems
             .iter()
             .map(|one| &one.problem.finding)

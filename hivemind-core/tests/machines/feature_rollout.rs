@@ -9,7 +9,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{FeatureName, SITES, TIMING, V0_1_3, known};
+use hivemind_core::wire::feature::FeatureName;
 
 use super::enrollment::{create_token, enroll};
 use super::network::{Network, NodeKind, keys_of, seconds};
@@ -124,7 +124,12 @@ impl Cluster {
     }
 
     fn is_enabled(&self) -> bool {
-        self.net.machine("v1").has_enabled_feature()
+        self.is_enabled_on("v1")
+    }
+
+    fn is_enabled_on(&self, name: &str) -> bool {
+        let view = self.net.machine(name).view().expect("a member has one");
+        view.cluster_state.has_feature("x")
     }
 
     /// The hosts that the problem about the feature names. At most one voter reports it.
@@ -166,10 +171,7 @@ fn the_day_begins_with_the_upgrade_of_the_last_host() {
     cluster.pass_hours(23);
     assert_eq!((cluster.is_enabled(), cluster.delaying()), (false, vec![]));
     cluster.pass_hours(1);
-    assert!(
-        ALL.iter()
-            .all(|name| cluster.net.machine(name).has_enabled_feature())
-    );
+    assert!(ALL.iter().all(|name| cluster.is_enabled_on(name)));
 }
 
 #[test]
@@ -366,68 +368,5 @@ fn of_a_hold_and_an_enabling_at_the_same_time_only_the_first_succeeds() {
             Some(Outcome::Refused(Refusal::Invalid { .. }))
         ));
         assert_eq!(cluster.is_enabled(), !is_hold_first);
-    }
-}
-
-#[test]
-fn only_the_operator_enables_a_feature_that_could_divide_the_catalog_of_consul() {
-    let newest = FeatureName::new(V0_1_3).expect("a valid name");
-    let is_on = |net: &Network, name: &str| {
-        net.machine("v1")
-            .view()
-            .expect("a member has one")
-            .cluster_state
-            .has_feature(name)
-    };
-    let asks = |net: &Network| {
-        net.machine("v1")
-            .status()
-            .problems
-            .iter()
-            .any(|one| one.finding.message.contains("separate catalogs"))
-    };
-    for (second_site, waits) in [(Some("oslo"), false), (Some("bergen"), true), (None, true)] {
-        let mut net = Network::new();
-        net.settings.features = BTreeSet::new();
-        net.bootstrap("v1", NodeKind::Voter);
-        net.run(seconds(2));
-        let mut cluster = Cluster { net, requests: 0 };
-        cluster.restart_with(&["v1"], known());
-        cluster.commit(ControlOperation::EnableFeature {
-            feature: FeatureName::new(SITES).expect("a valid name"),
-        });
-        cluster
-            .net
-            .start_in_site("h1", NodeKind::ConsulApi, &["v1"], "oslo", false);
-        match second_site {
-            Some(site) => {
-                cluster
-                    .net
-                    .start_in_site("h2", NodeKind::ConsulApi, &["v1"], site, false)
-            }
-            None => cluster.net.start("h2", NodeKind::ConsulApi, &["v1"]),
-        }
-        cluster.net.run(seconds(5));
-        let progress = cluster
-            .net
-            .machine("v1")
-            .feature_progress(&newest)
-            .expect("the feature is not enabled");
-        assert_eq!(progress.remaining.is_none(), waits, "{second_site:?}");
-        assert!(!asks(&cluster.net), "the hosts have a day to go back");
-
-        cluster.pass_hours(25);
-        // The leader enables one feature after another.
-        cluster.net.run(seconds(60));
-        assert!(is_on(&cluster.net, TIMING), "other features do not wait");
-        assert_eq!(is_on(&cluster.net, V0_1_3), !waits, "{second_site:?}");
-        assert_eq!(asks(&cluster.net), waits, "{second_site:?}");
-        if waits {
-            cluster.commit(ControlOperation::EnableFeature {
-                feature: newest.clone(),
-            });
-            assert!(is_on(&cluster.net, V0_1_3));
-            assert!(!asks(&cluster.net));
-        }
     }
 }

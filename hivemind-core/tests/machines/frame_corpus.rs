@@ -7,14 +7,16 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::frame::{Channel};
+use hivemind_core::frame::Channel;
 use hivemind_core::ids::{
     Digest256, Epoch, GroupId, NeighborhoodId, NodeId, PublicKey, RequestId, Seq,
 };
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::MachineInput;
-use hivemind_core::message::{AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage, SnapshotChunk, SnapshotChunkRequest};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
+use hivemind_core::message::{
+    AdmissionMessage, ConfigsMessage, EventsMessage, MembershipMessage, SnapshotChunk,
+    SnapshotChunkRequest,
+};
 use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
@@ -22,6 +24,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::{ConfigVersion, LeafHashes};
 use hivemind_core::wire::member_info::PeerHint;
 use hivemind_core::wire::recovery::{Recovery, SignedRecovery};
+use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 
 use super::enrollment::{create_credential, create_token, enroll};
 use super::network::{Network, NodeKind, keys_of, seconds};
@@ -91,7 +94,9 @@ pub(crate) fn kind_of(message: &NodeMessage) -> &'static str {
         NodeMessage::Admission(AdmissionMessage::Refused { .. }) => "admission.refused",
         NodeMessage::Admission(AdmissionMessage::NewGeneration(_)) => "admission.new-generation",
         NodeMessage::Admission(AdmissionMessage::Resume { .. }) => "admission.resume",
-        NodeMessage::Admission(AdmissionMessage::ResumeResponse { .. }) => "admission.resume-response",
+        NodeMessage::Admission(AdmissionMessage::ResumeResponse { .. }) => {
+            "admission.resume-response"
+        }
         NodeMessage::Configs(ConfigsMessage::Advertise { .. }) => "configs.advertise",
         NodeMessage::Configs(ConfigsMessage::InSync { .. }) => "configs.in-sync",
         NodeMessage::Configs(ConfigsMessage::Batch { .. }) => "configs.batch",
@@ -107,7 +112,9 @@ pub(crate) fn kind_of(message: &NodeMessage) -> &'static str {
         NodeMessage::Control(ControlGroupMessage::Outcome { .. }) => "control.outcome",
         NodeMessage::Control(ControlGroupMessage::Raft(_)) => "control.raft",
         NodeMessage::Control(ControlGroupMessage::ReadIndex { .. }) => "control.read-index",
-        NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { .. }) => "control.read-index-response",
+        NodeMessage::Control(ControlGroupMessage::ReadIndexResponse { .. }) => {
+            "control.read-index-response"
+        }
         NodeMessage::Events(EventsMessage::Announce | EventsMessage::TryAnotherPeer) => {
             "events.announce"
         }
@@ -116,27 +123,40 @@ pub(crate) fn kind_of(message: &NodeMessage) -> &'static str {
         ) => "control.snapshot-chunk",
         NodeMessage::Control(ControlGroupMessage::NotInGroup { .. }) => "control.not-in-group",
         // Only other groups respond to queries.
-        NodeMessage::Control(ControlGroupMessage::Query { .. } | ControlGroupMessage::Answer { .. }) => "group",
-        NodeMessage::Group { .. } | NodeMessage::Peer { .. } | NodeMessage::Request { .. } | NodeMessage::Response { .. } => "group",
+        NodeMessage::Control(
+            ControlGroupMessage::Query { .. } | ControlGroupMessage::Answer { .. },
+        ) => "group",
+        NodeMessage::Group { .. }
+        | NodeMessage::Peer { .. }
+        | NodeMessage::Request { .. }
+        | NodeMessage::Response { .. } => "group",
         NodeMessage::Events(EventsMessage::Compacted { .. }) => "events.compacted",
         NodeMessage::Events(EventsMessage::Pull { .. }) => "events.pull",
         NodeMessage::Events(EventsMessage::Push(_)) => "events.push",
         NodeMessage::Events(EventsMessage::PullResponse(_)) => "events.pull-response",
         NodeMessage::Events(EventsMessage::ResyncRequest) => "events.resync-request",
         NodeMessage::Events(EventsMessage::Snapshot(_)) => "events.snapshot",
-        NodeMessage::Membership(MembershipMessage::ProbeRequest { .. }) => "membership.probe-request",
-        NodeMessage::Membership(MembershipMessage::NotFollowing { .. }) => "membership.not-following",
-        NodeMessage::Membership(MembershipMessage::FailureReport { .. }) => "membership.failure-report",
+        NodeMessage::Membership(MembershipMessage::ProbeRequest { .. }) => {
+            "membership.probe-request"
+        }
+        NodeMessage::Membership(MembershipMessage::NotFollowing { .. }) => {
+            "membership.not-following"
+        }
+        NodeMessage::Membership(MembershipMessage::FailureReport { .. }) => {
+            "membership.failure-report"
+        }
         NodeMessage::Membership(
             MembershipMessage::PeerSample { .. } | MembershipMessage::NeighborhoodKeepalive { .. },
         ) => "membership.peer-sample",
-        NodeMessage::Membership(MembershipMessage::Ping { .. } | MembershipMessage::Pong { .. }) => {
-            "membership.ping-pong"
+        NodeMessage::Membership(
+            MembershipMessage::Ping { .. } | MembershipMessage::Pong { .. },
+        ) => "membership.ping-pong",
+        NodeMessage::Membership(MembershipMessage::Swim { .. }) | NodeMessage::Site(_) => {
+            "membership.swim"
         }
-        NodeMessage::Membership(MembershipMessage::Swim { .. }) | NodeMessage::Site(_) => "membership.swim",
         NodeMessage::Problems(_) => "problems",
         NodeMessage::Runs(_) => "runs",
-_ => OTHER,
+        _ => OTHER,
     }
 }
 
@@ -291,8 +311,10 @@ fn capture_frames() -> Vec<(Channel, Bytes)> {
         net.run(seconds(2));
     }
     let mut sent = net.sent_frames.take().expect("it was set above");
-    sent.retain(|(channel, bytes)| NodeFrame::decode(bytes, *channel).is_ok_and(|frame| kind_of(&frame.message) != OTHER));
-sent.extend(frames_of_a_large_join(&sent));
+    sent.retain(|(channel, bytes)| {
+        NodeFrame::decode(bytes, *channel).is_ok_and(|frame| kind_of(&frame.message) != OTHER)
+    });
+    sent.extend(frames_of_a_large_join(&sent));
     sent.extend(frames_of_voters(&sent));
     sent.extend(frames_of_large_stores(&sent));
     sent.push(frame_of_a_recovery(&sent));
@@ -459,7 +481,9 @@ fn frames_of_voters(sent: &[(Channel, Bytes)]) -> Vec<(Channel, Bytes)> {
         .iter()
         .filter_map(|(channel, bytes)| NodeFrame::decode(bytes, *channel).ok())
         .find_map(|frame| match frame.message {
-            NodeMessage::Control(ControlGroupMessage::SnapshotChunk(chunk)) => Some((frame.header, chunk)),
+            NodeMessage::Control(ControlGroupMessage::SnapshotChunk(chunk)) => {
+                Some((frame.header, chunk))
+            }
             _ => None,
         });
     let (header, first) = offered.expect("a node has become a voter");

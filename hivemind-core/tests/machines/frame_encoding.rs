@@ -1,9 +1,9 @@
 //! The wire format: encoding and decoding are inverse, and each invalid frame has its error.
 
+use hivemind_core::NodeFrame;
 use hivemind_core::cluster_state::Neighborhood;
 use hivemind_core::error::WireError;
 use hivemind_core::frame::{Channel, DATAGRAM_LIMIT, STREAM_LIMIT, VERSION};
-use hivemind_core::NodeFrame;
 use hivemind_core::ids::Index;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::event::LogEvent;

@@ -16,11 +16,11 @@ use hivemind_core::wire::access::{
 };
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::V0_1_3;
+use hivemind_core::wire::feature::{FeatureName, V0_1_3};
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{self, Operation, Query, Refusal, wire};
-use hivemind_records::later::{QueuedBatch, QueuedEvent};
+use hivemind_membership::fixture::bootstrap;
+use hivemind_records::{Operation, Query, QueuedBatch, QueuedEvent, Refusal, wire};
 
 use super::enrollment::enroll;
 use super::network::{Network, NodeKind, keys_of, kind};
@@ -29,7 +29,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const SHOP: CredentialId = CredentialId(5);
 
 /// What a region decides about an operation or a query.
-type Response = Result<internal::Reply, Refusal>;
+type Response = Result<hivemind_records::Reply, Refusal>;
 
 fn grants(texts: &[&str]) -> Grants {
     Grants::new(
@@ -116,7 +116,7 @@ impl Cluster {
         for stream in ["orders", "invoices"] {
             assert_eq!(
                 cluster.change("v2", &create(stream), None),
-                Ok(Ok(internal::Reply::Done))
+                Ok(Ok(hivemind_records::Reply::Done))
             );
         }
         cluster
@@ -239,7 +239,7 @@ impl Cluster {
 }
 
 fn is_written(result: &Result<Response, GroupOutcome>) -> bool {
-    matches!(result, Ok(Ok(internal::Reply::Written(_))))
+    matches!(result, Ok(Ok(hivemind_records::Reply::Written(_))))
 }
 
 #[test]
@@ -292,13 +292,14 @@ fn a_host_reaches_only_the_records_of_its_grants() {
     };
     assert_eq!(
         cluster.ask("h1", &consumers("orders"), None),
-        Ok(internal::Reply::Consumers(Vec::new()))
+        Ok(hivemind_records::Reply::Consumers(Vec::new()))
     );
     assert_eq!(
         cluster.ask("h1", &consumers("invoices"), None),
         Err(refusal("read global/invoices"))
     );
-    let Ok(internal::Reply::Streams(streams)) = cluster.ask("h1", &Query::Streams {}, None) else {
+    let Ok(hivemind_records::Reply::Streams(streams)) = cluster.ask("h1", &Query::Streams {}, None)
+    else {
         panic!("no list")
     };
     assert_eq!(
@@ -362,7 +363,7 @@ fn a_host_needs_no_grant_for_events_under_its_own_name() {
     );
     assert_eq!(
         cluster.change("h1", &configure(StreamConfig::events(), true), None),
-        Ok(Ok(internal::Reply::Done))
+        Ok(Ok(hivemind_records::Reply::Done))
     );
     assert!(
         is_denied(cluster.change("h1", &configure(StreamConfig::events(), false), None)),
@@ -558,7 +559,7 @@ fn a_grant_to_append_permits_plain_records_below_its_prefix_and_nothing_else() {
         );
         assert_eq!(
             cluster.ask("h1", &Query::Streams {}, secret),
-            Ok(internal::Reply::Streams(Vec::new()))
+            Ok(hivemind_records::Reply::Streams(Vec::new()))
         );
     }
 }
@@ -605,7 +606,13 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
             forget_after: SECOND,
         },
     ] {
-        assert_eq!(operation.required_feature(), Some(V0_1_3), "{operation:?}");
+        let refusal = bootstrap().require_features_of(&operation);
+        let feature = FeatureName::known(V0_1_3);
+        assert_eq!(
+            refusal,
+            Err(hivemind_core::wire::command::Refusal::FeatureDisabled { feature }),
+            "{operation:?}"
+        );
     }
 }
 
@@ -738,7 +745,7 @@ fn grants_on_one_region_open_no_other() {
         );
         assert_eq!(
             cluster.ask(host, &Query::Streams {}, None),
-            Ok(internal::Reply::Streams(Vec::new()))
+            Ok(hivemind_records::Reply::Streams(Vec::new()))
         );
     }
     set_grants(&mut cluster, "h6", &["write eu/kv"]);

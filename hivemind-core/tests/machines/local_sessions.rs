@@ -2,12 +2,11 @@
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::MachineInput;
-use hivemind_core::regions::Region;
+use hivemind_core::regions::RegionState;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::timing::Timing;
-use hivemind_records::internal::{Operation, wire};
-use hivemind_records::later::{MemberTie, Session, SessionCommand, SessionId};
+use hivemind_records::{MemberTie, Operation, Session, SessionCommand, SessionId, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 use crate::regions::{HOSTS, cluster_of, commit, eu, region, voters};
@@ -16,7 +15,7 @@ use crate::sites::view;
 fn session_count(net: &Network) -> usize {
     let (group, _) = region(net, "r1").expect("it exists");
     net.machine("r1")
-        .group_data::<Region>(group)
+        .group_data::<RegionState>(group)
         .expect("it is a voter")
         .session_count()
 }

@@ -1,12 +1,12 @@
 //! Disks lose the end of a Raft log. No acknowledged change disappears in silence.
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{LogLoss, VoterChange, lose_entries_above};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::storage::RecoveredRaftLog;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{LogLoss, VoterChange, lose_entries_above};
 
 use crate::damaged_copies::{
     VOTERS, assert_three_voters_have_copies, cluster, put, revision, storage_problem,

@@ -23,6 +23,7 @@ mod first_voters;
 mod frame_corpus;
 mod frame_encoding;
 mod frame_mutation;
+mod gate;
 mod grants;
 mod indirect_requests;
 mod late_frames;

@@ -4,12 +4,12 @@ use hivemind_core::context::Report;
 use hivemind_core::ids::{NodeId, RequestId};
 use hivemind_core::machine::{MachineInput, Phase, Reply};
 use hivemind_core::message::{GroupOutcome, MembershipMessage};
-use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_core::{NodeFrame, NodeMessage};
+use hivemind_records::{Operation, wire};
 
 use super::network::{Network, NodeKind, seconds};
 

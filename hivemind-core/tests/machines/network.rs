@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::context::Report;
-use hivemind_core::frame::{Channel};
 use hivemind_core::NodeFrame;
+use hivemind_core::context::Report;
+use hivemind_core::frame::Channel;
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::{
     ClusterId, GroupId, Index, NodeId, NodeName, PublicKey, RequestId, Seq, WriteId,
@@ -19,7 +19,7 @@ use hivemind_core::machine::{
     ClusterBootstrap, Destination, Effect, HaltReason, InputAnswer, Machine, MachineInput, Phase,
     RecoveryError, Reply, Startup,
 };
-use hivemind_core::regions::Region;
+use hivemind_core::regions::global_group;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::Write;
 use hivemind_core::time::{Now, Time, Timestamp};
@@ -90,7 +90,7 @@ pub(crate) struct CapturedFrame {
 }
 
 enum Pending {
-    NodeFrame {
+    Frame {
         from: String,
         to: String,
         channel: Channel,
@@ -457,7 +457,7 @@ impl Network {
             )));
         }
         let mut groups = if has_region {
-            vec![Region::global()]
+            vec![global_group()]
         } else {
             Vec::new()
         };
@@ -637,7 +637,7 @@ impl Network {
             self.nodes[name].disk.files.run_job(0);
         }
         if let Some(machine) = &self.nodes[name].machine {
-            hivemind_core::internal::assert_no_replica_panicked(machine);
+            hivemind_core::assert_no_replica_panicked(machine);
         }
     }
 

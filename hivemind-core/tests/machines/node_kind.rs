@@ -33,19 +33,6 @@ impl Role for RegionHost {
     fn desired(&self, _: &View) {}
 }
 
-/// Has the name of the role that serves Consul's API.
-struct ConsulApi;
-
-impl Role for ConsulApi {
-    type Desired = ();
-
-    fn spec(&self) -> RoleSpec {
-        spec("consul_api", &[], &[])
-    }
-
-    fn desired(&self, _: &View) {}
-}
-
 /// A role that subscribes to the kind `host`, and maps each host to the version of its config.
 struct Subscriber;
 
@@ -101,7 +88,6 @@ pub(crate) enum NodeKind {
     VotingSubscriber,
     Host,
     Subscriber,
-    ConsulApi,
     /// Takes part in the region `eu`.
     RegionHost,
     /// A voter that also takes part in the region `eu`.
@@ -128,7 +114,6 @@ impl NodeKind {
                 vec![InstalledRole::new(Subscriber)]
             }
             NodeKind::RegionHost | NodeKind::RegionVoter => vec![InstalledRole::new(RegionHost)],
-            NodeKind::ConsulApi => vec![InstalledRole::new(ConsulApi)],
             NodeKind::PanickingRole => vec![
                 InstalledRole::new(PanickingRole),
                 InstalledRole::new(Subscriber),

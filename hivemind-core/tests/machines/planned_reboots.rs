@@ -1,11 +1,11 @@
 //! The orderly reboot of a drained host is only a notice, unless it costs something or takes too
 //! long.
 
-use hivemind_core::internal::ProblemSeverity::{Critical, Notice, Warning};
-use hivemind_core::internal::{ExpectedDuring, QUORUM_PROBLEM, Symptom};
+use hivemind_core::ProblemSeverity::{Critical, Notice, Warning};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::control_operation::ControlOperation;
+use hivemind_core::{ExpectedDuring, QUORUM_PROBLEM, Symptom};
 
 use super::network::{Network, NodeKind, keys_of, seconds};
 use super::problems::{assert_causes, causes, cluster, lose_services};

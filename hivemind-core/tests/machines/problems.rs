@@ -1,11 +1,9 @@
 //! Lasting problems, which every node can list for the whole cluster.
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::internal::{
-    Diagnosis, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, last_problem_list,
-};
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::problem::{Finding, MAX_PROBLEMS, ProblemKind};
+use hivemind_core::{Diagnosis, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom};
 
 use super::network::{Network, NodeKind, seconds};
 
@@ -38,15 +36,12 @@ pub(crate) fn listed(
     );
     net.run(seconds(3));
     match &net.nodes[at].replies[&RequestId(request)] {
-        Reply::Problems {
-            problems,
-            is_complete,
-        } => (
-            problems
+        Reply::Problems(list) => (
+            list.member_problems()
                 .iter()
                 .map(|one| (one.member.to_string(), one.problem.finding.kind))
                 .collect(),
-            *is_complete,
+            list.is_complete,
         ),
         other => panic!("not a list of problems: {other:?}"),
     }
@@ -59,7 +54,10 @@ pub(crate) fn causes(net: &mut Network, at: &str) -> Vec<Diagnosis> {
     while !net.nodes[at].replies.contains_key(&request) {
         net.run(seconds(1));
     }
-    last_problem_list(net.machine(at)).causes()
+    let Reply::Problems(list) = &net.nodes[at].replies[&request] else {
+        panic!("not a list of problems")
+    };
+    list.causes()
 }
 
 #[track_caller]
@@ -253,9 +251,10 @@ fn many_problems_of_one_kind_hide_no_others_and_their_host_lists_them_all() {
             .all(|host| problems.contains(&((*host).to_owned(), ProblemKind::WebHook))),
         "{problems:?}"
     );
-    let Reply::Problems { problems, .. } = &net.nodes["h2"].replies[&RequestId(3)] else {
+    let Reply::Problems(list) = &net.nodes["h2"].replies[&RequestId(3)] else {
         unreachable!()
     };
+    let problems = list.member_problems();
     assert_eq!(
         problems
             .iter()
@@ -335,9 +334,10 @@ fn a_voter_that_is_cut_off_does_not_blame_the_others() {
         },
     );
     net.run(seconds(3));
-    let Reply::Problems { problems, .. } = &net.nodes["v3"].replies[&RequestId(1)] else {
+    let Reply::Problems(list) = &net.nodes["v3"].replies[&RequestId(1)] else {
         panic!("not a list of problems")
     };
+    let problems = list.member_problems();
     let no_quorum = problems
         .iter()
         .find(|one| one.problem.finding.kind == ProblemKind::NoQuorum)

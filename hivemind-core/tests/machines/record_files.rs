@@ -9,10 +9,10 @@ use hivemind_core::machine::{MachineInput, Reply, files_named_by};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{
-    DEFAULT_TABLE, GLOBAL, NewRecord, Region,  Revision, StreamName, Subject,
+    DEFAULT_TABLE, GLOBAL, NewRecord, RegionState, Revision, StreamName, Subject,
 };
 use hivemind_core::storage::{FileId, FileReader, Files as _};
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::{Operation, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -50,11 +50,9 @@ pub(crate) fn write(net: &mut Network, keys: std::ops::Range<u8>) {
 /// it changes with each election.
 pub(crate) fn records(net: &Network, name: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    net.machine(name).group_data::<Region>(GLOBAL)?.encode_part(
-        &mut Default::default(),
-        usize::MAX,
-        &mut bytes,
-    );
+    net.machine(name)
+        .group_data::<RegionState>(GLOBAL)?
+        .encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     Some(
         bytes.split_off(
             bytes
@@ -69,8 +67,8 @@ pub(crate) fn verify(net: &Network, name: &str) -> bool {
     let files = net.disk(name).files;
     let ids = net
         .machine(name)
-        .group_data::<Region>(GLOBAL)
-        .and_then(Region::file_backed)
+        .group_data::<RegionState>(GLOBAL)
+        .and_then(RegionState::file_backed)
         .expect("a copy")
         .file_ids();
     ids.iter()
@@ -272,8 +270,8 @@ fn each_request_to_compare_copies_also_checks_all_files_of_a_follower() {
         net.run(seconds(1));
         let ids = net
             .machine("v3")
-            .group_data::<Region>(GLOBAL)
-            .and_then(Region::file_backed)
+            .group_data::<RegionState>(GLOBAL)
+            .and_then(RegionState::file_backed)
             .unwrap()
             .file_ids();
         assert!(ids.len() > 1, "the daily check takes one file at a time");
@@ -322,9 +320,8 @@ fn a_sole_voter_keeps_its_other_files_while_one_is_missing() {
             .message
             .contains("hivemind region salvage global")
     }));
-    let region = net.machine("v1").group_data::<Region>(GLOBAL).unwrap();
+    let region = net.machine("v1").group_data::<RegionState>(GLOBAL).unwrap();
     let is_readable = |revision: &u64| {
-        
         let mut query = hivemind_records::Query::Exact {
             stream: StreamName::new("kv").unwrap(),
             revisions: vec![Revision(*revision)],
@@ -385,7 +382,7 @@ fn the_disks_of_a_running_majority_limit_the_region() {
     let mut net = cluster(&VOTERS);
     let limit = |net: &Network| {
         net.machine("v1")
-            .group_data::<Region>(GLOBAL)
+            .group_data::<RegionState>(GLOBAL)
             .unwrap()
             .limit(u64::MAX)
             >> 20

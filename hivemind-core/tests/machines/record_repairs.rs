@@ -6,13 +6,11 @@ use hivemind_core::groups::CopyState;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, Revision, StreamName, Subject};
+use hivemind_core::regions::{GLOBAL, NewRecord, RegionState, Revision, StreamName, Subject};
 use hivemind_core::storage::Files as _;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
-use hivemind_records::RevisionSet;
-use hivemind_records::internal::{self, Operation, Query, Refusal, wire};
-use hivemind_records::later::{Step, Transaction, Value};
+use hivemind_records::{Operation, Query, Refusal, RevisionSet, Step, Transaction, Value, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};
@@ -66,7 +64,7 @@ pub(crate) fn propose(net: &mut Network, operation: &Operation) -> GroupOutcome 
 }
 
 /// The reply to an operation that the region has applied, and not refused.
-fn accepted(outcome: &GroupOutcome) -> Option<internal::Reply> {
+fn accepted(outcome: &GroupOutcome) -> Option<hivemind_records::Reply> {
     let GroupOutcome::Applied { result, .. } = outcome else {
         return None;
     };
@@ -89,12 +87,15 @@ fn overwrite(net: &mut Network, key: u8) {
         },
     );
     assert!(
-        matches!(accepted(&outcome), Some(internal::Reply::Transacted { .. })),
+        matches!(
+            accepted(&outcome),
+            Some(hivemind_records::Reply::Transacted { .. })
+        ),
         "{outcome:?}"
     );
 }
 
-fn read(net: &mut Network, at: &str, key: u8) -> Result<internal::Reply, Refusal> {
+fn read(net: &mut Network, at: &str, key: u8) -> Result<hivemind_records::Reply, Refusal> {
     let query = Query::Exact {
         stream: table(),
         revisions: vec![Revision(u64::from(key) + 1)],
@@ -120,7 +121,7 @@ fn give_up(net: &mut Network, key: u8) -> bool {
             revisions,
         },
     );
-    accepted(&outcome) == Some(internal::Reply::Done)
+    accepted(&outcome) == Some(hivemind_records::Reply::Done)
 }
 
 pub(crate) fn assert_whole(net: &Network, voters: &[&str]) {
@@ -148,7 +149,7 @@ fn all_voters_are_damaged_and_one_read_makes_all_whole() {
         damage(&net, VOTERS[usize::from(key + 1) % 3], key);
     }
     assert!(
-        matches!(read(&mut net, "v2", 1), Ok(internal::Reply::Page(page)) if page.records[0].body == vec![1; 20_000])
+        matches!(read(&mut net, "v2", 1), Ok(hivemind_records::Reply::Page(page)) if page.records[0].body == vec![1; 20_000])
     );
     assert_whole(&net, &VOTERS);
     assert!(records(&net, "v1") == expected && VOTERS.map(|name| net.node(name)) == ids);
@@ -160,7 +161,7 @@ fn a_voter_that_stalls_under_load_applies_each_earlier_write_once() {
         let mut net = cluster(&VOTERS);
         let revision = |net: &Network, name| {
             net.machine(name)
-                .group_data::<Region>(GLOBAL)
+                .group_data::<RegionState>(GLOBAL)
                 .unwrap()
                 .revision()
                 .0
@@ -275,7 +276,7 @@ fn a_sole_voter_keeps_the_writes_that_it_must_apply_again_without_a_record() {
     ));
     let revision = |net: &Network| {
         net.machine("v1")
-            .group_data::<Region>(GLOBAL)
+            .group_data::<RegionState>(GLOBAL)
             .unwrap()
             .revision()
     };

@@ -3,17 +3,17 @@
 use std::time::Duration;
 
 use hivemind_core::context::Report;
-use hivemind_core::frame::{Header};
+use hivemind_core::frame::Header;
 use hivemind_core::ids::{PublicKey, RequestId};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{MachineInput, Phase, RecoveryError, Reply};
 use hivemind_core::message::{AdmissionMessage, EventsMessage, ResumeResponse};
-use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::access::{Label, NodePermissions};
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::recovery::SignedRecovery;
+use hivemind_core::{NodeFrame, NodeMessage};
 
 use crate::network::{CapturedFrame, Network, NodeKind, keys_of, seconds};
 
@@ -605,7 +605,6 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
             .replace(Vec::new())
             .into_iter()
             .flatten()
-            
             .find(is_grant)
         {
             return (signed, grant);
@@ -613,7 +612,6 @@ fn recover_and_join_former_generation(net: &mut Network) -> (SignedRecovery, Cap
     }
     panic!("the join was not granted");
 }
-
 
 #[test]
 fn a_host_that_learns_of_the_new_generation_while_it_stores_its_grant_joins_the_new_one() {

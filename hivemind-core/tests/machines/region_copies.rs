@@ -2,28 +2,29 @@
 //! do not return.
 
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::internal::{
-    BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup,
-};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{
     ClusterBootstrap, CopyInfo, HostCopies, InputAnswer, MachineInput, RecoveryError,
     RegionRecoveryError, region_outlooks,
 };
-use hivemind_core::regions::{GLOBAL, Region};
+use hivemind_core::regions::{GLOBAL, RegionState};
 use hivemind_core::storage::Write;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{
+    BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup,
+};
 
 use crate::backup::{backup, restore, restore_decoded};
 use crate::content::{Content, KeySet, for_each_content};
+use crate::gate::pass_gate;
 use crate::log_failures::{fail_logs, repair_logs};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
 use crate::recovery::{follow, recover};
 use crate::regions::{
-    HOSTS, cluster, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters,
+    HOSTS, cluster_of, commit, eu, keys, kill, propose, put, put_into, region, voters,
 };
 
 const VOTERS: [&str; 3] = ["v1", "v2", "v3"];
@@ -87,7 +88,7 @@ fn revision(net: &Network, at: &str) -> u64 {
     match net.content {
         Content::Records => {
             net.machine(at)
-                .group_data::<Region>(group)
+                .group_data::<RegionState>(group)
                 .expect("a voter")
                 .revision()
                 .0
@@ -506,7 +507,7 @@ fn a_former_voter_can_restore_the_cluster_if_the_recovered_voter_is_lost() {
 fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
     for is_enabled_first in [false, true] {
         let mut net = Network::new();
-        let features = std::mem::take(&mut net.settings.features);
+        net.settings.features.clear();
         let mut net = cluster_of(net, &HOSTS[..1]);
         commit(
             &mut net,
@@ -517,30 +518,14 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
             },
         );
         assert!(put(&mut net, "v1", "secret"));
-        net.settings.features = features.clone();
-        for name in ["r1", "v1", "v2", "v3"] {
-            net.restart(name);
-            net.run(seconds(5));
-        }
         net.kill("r1");
         commit(
             &mut net,
             "v1",
             ControlOperation::DeleteRegion { name: eu() },
         );
-        let enable = |net: &mut Network, at| {
-            features.iter().for_each(|name| {
-                commit(
-                    net,
-                    at,
-                    ControlOperation::EnableFeature {
-                        feature: name.clone(),
-                    },
-                )
-            })
-        };
         if is_enabled_first {
-            enable(&mut net, "v1");
+            pass_gate(&mut net, "v1");
         }
         let backup = backup(&net, "v1");
         kill(&mut net, &VOTERS);
@@ -549,7 +534,7 @@ fn a_region_that_was_deleted_before_the_feature_does_not_return_by_itself() {
         net.set_seeds("r1", vec![net.nodes["v4"].address]);
         net.run(seconds(30));
         if !is_enabled_first {
-            enable(&mut net, "v4");
+            pass_gate(&mut net, "v4");
         }
         net.run(seconds(30));
         assert_eq!(region(&net, "v4"), None);
@@ -575,8 +560,8 @@ fn a_voter_without_a_copy_of_global_continues_it_empty_and_other_copies_are_kept
     assert!(put_into(&mut net, "v1", GLOBAL, "old"));
     let revision = |net: &Network, at| {
         net.machine(at)
-            .group_data::<Region>(GLOBAL)
-            .map(Region::revision)
+            .group_data::<RegionState>(GLOBAL)
+            .map(RegionState::revision)
     };
     let before = revision(&net, "v1");
     assert_eq!(
@@ -610,7 +595,7 @@ fn cluster_with_global() -> Network {
 
 fn revision_of_global(net: &Network, name: &str) -> u64 {
     net.machine(name)
-        .group_data::<Region>(GLOBAL)
+        .group_data::<RegionState>(GLOBAL)
         .expect("a voter has a copy")
         .revision()
         .0
@@ -778,7 +763,6 @@ fn a_voter_that_follows_another_recovery_during_its_own_keeps_its_copy_of_global
         );
     }
 }
-
 
 fn plan_restore(
     net: &mut Network,

@@ -14,7 +14,7 @@ use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
-use hivemind_records::internal::{self, Operation, Query, wire};
+use hivemind_records::{Operation, Query, wire};
 
 use crate::backup::{backup, restore};
 use crate::content::{Content, KeySet, for_each_content};
@@ -128,7 +128,7 @@ pub(crate) fn put_within(
         Some(Reply::GroupOutcome(GroupOutcome::Applied { result, .. })) => {
             matches!(
                 wire::decode_result(result),
-                Some(Ok(internal::Reply::Written(_)))
+                Some(Ok(hivemind_records::Reply::Written(_)))
             )
         }
         Some(Reply::GroupOutcome(_)) => false,
@@ -142,7 +142,7 @@ fn ask(
     at: &str,
     query: &Query,
     is_linearizable: bool,
-) -> Option<Result<internal::Reply, internal::Refusal>> {
+) -> Option<Result<hivemind_records::Reply, hivemind_records::Refusal>> {
     let (group, _) = region(net, at)?;
     let request = RequestId(net.nodes[at].replies.len() as u64 + 30_000);
     net.handle(
@@ -183,7 +183,7 @@ fn read_keys(net: &mut Network, at: &str, is_linearizable: bool) -> Option<Vec<S
         return KeySet::keys(net, at, group, is_linearizable);
     }
     match ask(net, at, &all_keys(), is_linearizable)? {
-        Ok(internal::Reply::Page(page)) => Some(
+        Ok(hivemind_records::Reply::Page(page)) => Some(
             page.records
                 .iter()
                 .map(|record| record.subject.to_string())
@@ -544,7 +544,7 @@ fn a_reader_of_a_deleted_region_gets_a_gap_in_the_next_one_of_that_name() {
         true,
     );
     assert!(
-        matches!(&answer, Some(Ok(internal::Reply::Page(page))) if page.has_gap && page.records.len() == 1),
+        matches!(&answer, Some(Ok(hivemind_records::Reply::Page(page))) if page.has_gap && page.records.len() == 1),
         "{answer:?}"
     );
 }

@@ -5,7 +5,7 @@ use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
-use hivemind_records::internal::{self, Operation, Refusal, Written, wire};
+use hivemind_records::{Operation, Refusal, Written, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 
@@ -63,7 +63,7 @@ fn write(net: &mut Network, request: u64, batch: u128) {
 fn outcome(
     net: &mut Network,
     request: u64,
-) -> Result<Result<internal::Reply, Refusal>, GroupOutcome> {
+) -> Result<Result<hivemind_records::Reply, Refusal>, GroupOutcome> {
     net.run(seconds(1));
     match &net.nodes[LEADER].replies[&RequestId(request)] {
         Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
@@ -82,7 +82,10 @@ fn a_full_region_answers_a_repeated_write_like_the_first_one() {
     assert!(
         matches!(
             first,
-            Ok(Ok(internal::Reply::Written(Written { count: 1, .. })))
+            Ok(Ok(hivemind_records::Reply::Written(Written {
+                count: 1,
+                ..
+            })))
         ),
         "{first:?}"
     );
@@ -111,7 +114,10 @@ fn a_leader_with_a_full_disk_recognizes_a_write_before_and_after_it_is_applied()
     assert!(
         matches!(
             first,
-            Ok(Ok(internal::Reply::Written(Written { count: 1, .. })))
+            Ok(Ok(hivemind_records::Reply::Written(Written {
+                count: 1,
+                ..
+            })))
         ),
         "{first:?}"
     );

@@ -2,19 +2,20 @@
 //! out, because they are frequent; the scripts in the `testdata` of `hivemind-membership` show
 //! them.
 
-use hivemind_core::frame::{Channel};
+use hivemind_core::frame::Channel;
 use hivemind_core::machine::{Effect, Reply};
-use hivemind_core::message::{AdmissionMessage, ConfigsMessage, EventBatch, EventsMessage, MembershipMessage};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
+use hivemind_core::message::{
+    AdmissionMessage, ConfigsMessage, EventBatch, EventsMessage, MembershipMessage,
+};
 use hivemind_core::storage::{RaftWrite, Write};
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::HeldConfig;
+use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 use protobuf::Message as _;
 use raft::eraftpb::MessageType;
 
 pub(crate) fn frame(bytes: &[u8], channel: Channel) -> Option<String> {
-    
     let frame = NodeFrame::decode(bytes, channel).expect("machines send valid frames");
     let message = message(&frame.message)?;
     Some(format!(
@@ -54,10 +55,13 @@ fn message(message: &NodeMessage) -> Option<String> {
         NodeMessage::Control(message) => control(message)?,
         NodeMessage::Events(message) => events(message),
         NodeMessage::Configs(message) => configs(message),
-        
-        NodeMessage::Group { group, .. } | NodeMessage::Peer { group, .. } | NodeMessage::Request { group, .. } | NodeMessage::Response { group, .. } => format!("message of group {group}"),
-// The scripts are about membership.
-_ => return None,
+
+        NodeMessage::Group { group, .. }
+        | NodeMessage::Peer { group, .. }
+        | NodeMessage::Request { group, .. }
+        | NodeMessage::Response { group, .. } => format!("message of group {group}"),
+        // The scripts are about membership.
+        _ => return None,
     })
 }
 
@@ -116,7 +120,9 @@ fn control(message: &ControlGroupMessage) -> Option<String> {
         ControlGroupMessage::Forward(proposal) => format!("forward {}", command(&proposal.command)),
         ControlGroupMessage::Outcome { outcome, .. } => outcome_of(outcome),
         ControlGroupMessage::ReadIndex { .. } => "read-index".into(),
-        ControlGroupMessage::ReadIndexResponse { index, .. } => format!("read-index-response {index:?}"),
+        ControlGroupMessage::ReadIndexResponse { index, .. } => {
+            format!("read-index-response {index:?}")
+        }
         ControlGroupMessage::SnapshotChunk(chunk) => {
             format!("snapshot-chunk {} of {}", chunk.offset, chunk.total)
         }

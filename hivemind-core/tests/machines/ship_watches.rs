@@ -8,7 +8,7 @@ use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::regions::{
     DEFAULT_TABLE, GLOBAL, ReadStart, Revision, StreamName, SubjectFilter,
 };
-use hivemind_records::internal::{self, Query, wire};
+use hivemind_records::{Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, keys_of, seconds};
@@ -75,7 +75,7 @@ impl Reader {
                 continue;
             };
             if let Some(answer) = answer {
-                let Some(Ok(internal::Reply::Page(page))) =
+                let Some(Ok(hivemind_records::Reply::Page(page))) =
                     wire::decode_answer(&self.query(), answer)
                 else {
                     panic!("{answer:?}")

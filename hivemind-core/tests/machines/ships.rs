@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_core::internal::ProblemSeverity::{Critical, Notice};
-use hivemind_core::internal::set_used_parts;
+use hivemind_core::ProblemSeverity::{Critical, Notice};
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::set_used_parts;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::site::SiteName;
 

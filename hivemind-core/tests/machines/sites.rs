@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_core::ProblemSeverity;
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::ProblemSeverity;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::{Availability, View};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -288,22 +288,20 @@ fn a_host_that_changes_its_site_keeps_its_id_its_vote_and_its_config() {
 }
 
 #[test]
-fn a_site_takes_effect_only_with_its_feature() {
+fn a_site_takes_effect_at_the_gate() {
     let feature = FeatureName::new(feature::SITES).unwrap();
     let mut net = network();
     net.settings.features.remove(&feature);
     net.bootstrap("v1", NodeKind::Voter);
     net.run(seconds(1));
-    net.settings.features.insert(feature.clone());
-    net.restart("v1");
+    net.settings.features.insert(feature);
     net.start_in_site("h1", NodeKind::Host, &["v1"], "ship", true);
     net.run(seconds(8));
     let member = |net: &Network| view(net, "v1").member(net.node("h1")).unwrap().clone();
     assert!(member(&net).site().is_none() && member(&net).addresses.is_empty());
-    assert!(has_problem(&net, "h1", ProblemKind::Settings));
 
-    net.propose("v1", 1, ControlOperation::EnableFeature { feature });
-    net.run(seconds(8));
+    net.restart("v1");
+    net.run(seconds(12));
     assert!(member(&net).is_aboard() && !member(&net).addresses.is_empty());
     assert!(!has_problem(&net, "h1", ProblemKind::Settings));
     assert_placed(&net);

@@ -13,13 +13,12 @@ use hivemind_core::wire::region::RegionName;
 
 use crate::backup::{backup, restore};
 use crate::content::{Content, KeySet};
+use crate::gate::pass_gate;
 use crate::network::{Network, NodeKind, seconds};
 use crate::recovery::{follow, recover};
 use crate::region_copies::{hosts_with_set_aside, lose, plan, recover_region};
 use crate::regions::{HOSTS, commit, eu, kill, region, voters};
-use crate::state_machine_hosts::{
-    PROGRAMS, enable, has_problem, keys, programs, put, upgraded_programs,
-};
+use crate::state_machine_hosts::{PROGRAMS, has_problem, keys, older_programs, programs, put};
 
 fn copies(net: &Network, at: &str) -> Vec<CopyInfo> {
     net.machine(at).region_copies().copies
@@ -164,12 +163,12 @@ fn a_held_copy_waits_for_a_host_that_runs() {
 #[test]
 fn a_backup_without_the_name_of_its_state_machine_reaches_the_program() {
     for is_created_first in [false, true] {
-        let mut net = upgraded_programs();
+        let mut net = older_programs();
         restore_on_daemon(&mut net, &PROGRAMS, "d1");
         restore_on_daemon(&mut net, &["d1"], "d2");
         net.run(seconds(30));
         assert!(has_problem(&net, "d2", "cannot run it"));
-        commit(&mut net, "d2", enable());
+        pass_gate(&mut net, "d2");
         if is_created_first {
             commit(&mut net, "d2", Content::StateMachine.creation(1));
         }
@@ -196,7 +195,7 @@ fn a_recovery_does_not_continue_with_a_copy_that_has_stopped() {
 
 #[test]
 fn without_the_feature_a_stopped_copy_neither_begins_nor_follows_a_recovery() {
-    let mut net = upgraded_programs();
+    let mut net = older_programs();
     net.isolate("p1", true);
     net.run(seconds(5));
     assert!(put(&mut net, "p2", "b"));
@@ -226,7 +225,7 @@ fn without_the_feature_a_stopped_copy_neither_begins_nor_follows_a_recovery() {
 
 #[test]
 fn without_the_feature_the_copies_outlive_a_recovery_on_a_daemon() {
-    let mut net = upgraded_programs();
+    let mut net = older_programs();
     net.daemons.insert("p3".into());
     net.restart("p3");
     net.run(seconds(5));
@@ -242,7 +241,7 @@ fn without_the_feature_the_copies_outlive_a_recovery_on_a_daemon() {
         Err(RegionRecoveryError::NotARegion)
     );
 
-    commit(&mut net, "p3", enable());
+    pass_gate(&mut net, "p3");
     recover_region(&mut net, "p1", None);
     assert_eq!(keys(&mut net, "p1"), ["a", "b"]);
 }

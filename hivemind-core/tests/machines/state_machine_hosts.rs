@@ -11,10 +11,11 @@ use hivemind_core::message::GroupOutcome;
 use hivemind_core::problem::{Finding, ProblemKind};
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{self, FeatureName};
+use hivemind_core::wire::feature;
 use hivemind_core::wire::region::RegionName;
 
 use crate::content::{Content, KeySet};
+use crate::gate::{pass_gate, upgrade};
 use crate::network::{Network, NodeKind, SYNC, keys_of, seconds};
 use crate::recovery::recover;
 use crate::regions::{cluster_of, commit, eu, propose, region, voters};
@@ -39,26 +40,15 @@ pub(crate) fn programs() -> Network {
     programs_in(Content::StateMachine.network())
 }
 
-/// The same after an upgrade from version 0.1.2, before its feature is enabled.
-pub(crate) fn upgraded_programs() -> Network {
+/// The same with version 0.1.2, whose state machine has no entry.
+pub(crate) fn older_programs() -> Network {
     let mut net = Content::StateMachine.network();
     net.settings
         .features
         .retain(|name| name.as_str() != feature::V0_1_3);
-    let mut net = programs_in(net);
-    net.settings.features = feature::known();
-    for name in PROGRAMS {
-        net.restart(name);
-        net.run(seconds(4));
-    }
+    let net = programs_in(net);
     assert_eq!(region(&net, "p1"), None);
     net
-}
-
-pub(crate) fn enable() -> ControlOperation {
-    ControlOperation::EnableFeature {
-        feature: FeatureName::new(feature::V0_1_3).expect("a valid name"),
-    }
 }
 
 pub(crate) fn put(net: &mut Network, at: &str, key: &str) -> bool {
@@ -253,7 +243,7 @@ fn a_state_machine_that_is_added_later_is_a_problem_until_it_is_created() {
 
 #[test]
 fn a_recovery_of_the_cluster_continues_the_state_machine_of_its_voters() {
-    for mut net in [programs(), upgraded_programs()] {
+    for mut net in [programs(), older_programs()] {
         net.kill("p1");
         net.kill("p2");
         net.run(seconds(20));
@@ -270,9 +260,18 @@ fn a_recovery_of_the_cluster_continues_the_state_machine_of_its_voters() {
 
 #[test]
 fn each_command_during_the_adoption_is_applied_once() {
-    const COMMANDS: u64 = 1_500;
-    let mut net = upgraded_programs();
-    net.propose("p1", COMMANDS, enable());
+    const COMMANDS: u64 = 4_000;
+    let mut net = older_programs();
+    upgrade(&mut net);
+    let has_leader = |net: &Network| {
+        net.machine("p2")
+            .groups()
+            .any(|status| status.leader.is_some())
+    };
+    while !has_leader(&net) {
+        net.run(Duration::from_millis(1));
+    }
+    assert_eq!(region(&net, "p2"), None);
     for number in 0..COMMANDS {
         net.handle(
             "p2",
@@ -304,9 +303,9 @@ fn each_command_during_the_adoption_is_applied_once() {
 #[test]
 fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
     for syncs in 0..6 {
-        let mut net = upgraded_programs();
-        net.propose("p1", 1, enable());
-        let end = net.now + seconds(5);
+        let mut net = older_programs();
+        upgrade(&mut net);
+        let end = net.now + seconds(10);
         while region(&net, "p1").is_none() {
             assert!(net.now < end, "it is not adopted");
             net.run(SYNC);
@@ -332,7 +331,15 @@ fn the_adoption_survives_a_crash_of_all_voters_after_each_write() {
 
 #[test]
 fn a_voter_with_a_full_disk_moves_its_log_when_it_has_space() {
-    let mut net = upgraded_programs();
+    let mut net = older_programs();
+    upgrade(&mut net);
+    while net
+        .machine("p1")
+        .groups()
+        .all(|status| status.leader.is_none())
+    {
+        net.run(SYNC);
+    }
     let leader = net
         .machine("p1")
         .groups()
@@ -351,8 +358,7 @@ fn a_voter_with_a_full_disk_moves_its_log_when_it_has_space() {
             }],
         },
     );
-    commit(&mut net, "p1", enable());
-    net.run(seconds(15));
+    net.run(seconds(20));
     assert!(has_problem(&net, full, "no space"));
 
     net.handle(
@@ -373,11 +379,11 @@ fn a_voter_with_a_full_disk_moves_its_log_when_it_has_space() {
 
 #[test]
 fn a_voter_that_was_down_during_the_adoption_returns_with_its_vote() {
-    let mut net = upgraded_programs();
+    let mut net = older_programs();
     let node = net.node("p3");
     net.kill("p3");
     net.run(seconds(4));
-    commit(&mut net, "p1", enable());
+    pass_gate(&mut net, "p1");
     assert!(put(&mut net, "p1", "b"));
     net.kill("p1");
     net.restart("p3");

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::error::UnknownData;
-use hivemind_core::frame::{Channel};
+use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{HaltReason, MachineInput, Phase};
 use hivemind_core::message::{EventBatch, EventsMessage};
-use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::wire::codec;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Checkpoint, LogEvent, VotingStatus};
+use hivemind_core::{NodeFrame, NodeMessage};
 use protobuf::Message as _;
 use raft::eraftpb::Snapshot;
 
@@ -164,7 +164,7 @@ fn a_host_stops_at_an_unknown_event_that_a_voter_signed() {
     let captured = net.captured.take().expect("it was set above");
     let frame = captured
         .iter()
-        .rfind(|frame| frame.from == "v1" )
+        .rfind(|frame| frame.from == "v1")
         .expect("it sends frames");
     let header = NodeFrame::decode(&frame.bytes, frame.channel)
         .expect("machines send valid frames")

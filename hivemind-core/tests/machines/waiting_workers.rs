@@ -10,9 +10,7 @@ use hivemind_core::regions::{
     ConsumerConfig, GLOBAL, NewRecord, Revision, Settlement, StreamConfig, StreamName, Subject,
     SubjectFilter,
 };
-use hivemind_records::internal::{
-    self, CALL_TIME, Operation, Query, Refusal, Ticket, Turn, Wanted, wire,
-};
+use hivemind_records::{CALL_TIME, Operation, Query, Refusal, Ticket, Turn, Wanted, wire};
 
 use crate::network::{Network, NodeKind, seconds};
 
@@ -195,7 +193,8 @@ impl Workers {
                 }
             }
             Reply::GroupOutcome(GroupOutcome::Applied { result, .. }) => {
-                let Some(Ok(internal::Reply::Fetched(fetched))) = wire::decode_result(&result)
+                let Some(Ok(hivemind_records::Reply::Fetched(fetched))) =
+                    wire::decode_result(&result)
                 else {
                     panic!("{result:?}")
                 };

@@ -8,7 +8,7 @@ use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{MachineInput, Reply, Task, Workers};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{GLOBAL, StreamConfig, StreamName};
-use hivemind_records::internal::{Operation, Query, wire};
+use hivemind_records::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, seconds};

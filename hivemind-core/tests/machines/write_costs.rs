@@ -6,10 +6,9 @@ use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
-use hivemind_core::regions::{GLOBAL, NewRecord, Region, StreamConfig, StreamName, Subject};
+use hivemind_core::regions::{GLOBAL, NewRecord, RegionState, StreamConfig, StreamName, Subject};
 use hivemind_core::time::Timestamp;
-use hivemind_records::internal::{Operation, wire};
-use hivemind_records::later::{RequestKey, Sender};
+use hivemind_records::{Operation, RequestKey, Sender, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, NodeKind, seconds};
@@ -101,7 +100,7 @@ fn measure() -> Costs {
     }
     let region = net
         .machine(VOTERS[0])
-        .group_data::<Region>(GLOBAL)
+        .group_data::<RegionState>(GLOBAL)
         .expect("a voter");
     assert_eq!(region.revision().0, APPENDS);
     Costs {
@@ -141,7 +140,7 @@ fn append_with_key(number: u64) -> Vec<u8> {
 
 /// The allocations of one replica, which keeps a clone as its checkpoint.
 fn allocations_to_apply(command_of: fn(u64) -> Vec<u8>) -> u64 {
-    let mut region = Region::new();
+    let mut region = RegionState::new();
     let create = Operation::ConfigureStream {
         stream: log(),
         config: StreamConfig::log(None),

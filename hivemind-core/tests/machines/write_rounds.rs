@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::internal::{is_ready_to_stop, overdue_leaders};
 use hivemind_core::machine::{MachineInput, Reply};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
     DEFAULT_TABLE, GLOBAL, NewRecord, ReadStart, StreamConfig, StreamName, Subject, SubjectFilter,
 };
-use hivemind_records::internal::{Operation, Query, wire};
+use hivemind_core::{is_ready_to_stop, overdue_leaders};
+use hivemind_records::{Operation, Query, wire};
 
 use crate::damaged_copies::VOTERS;
 use crate::network::{Network, SYNC, keys_of, seconds};

@@ -305,17 +305,15 @@ impl Settings {
         Location::declare(location, &mut self.features);
     }
 
-    /// Whether this machine has the deliberate bug.
-    #[cfg(feature = "injected-bugs")]
-    pub fn has_bug(&self, bug: InjectedBug) -> bool {
-        self.injected_bug == Some(bug)
-    }
-
-    /// Always false: this build has no deliberate bugs.
-    #[cfg(not(feature = "injected-bugs"))]
+    /// Whether this machine has the deliberate bug. Only tests can enable one.
+    #[doc(hidden)]
     #[inline(always)]
-    pub const fn has_bug(&self, _: InjectedBug) -> bool {
-        false
+    pub fn has_bug(&self, bug: InjectedBug) -> bool {
+        #[cfg(feature = "injected-bugs")]
+        let injected = self.injected_bug;
+        #[cfg(not(feature = "injected-bugs"))]
+        let injected = None;
+        injected == Some(bug)
     }
 }
 

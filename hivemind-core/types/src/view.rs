@@ -79,36 +79,6 @@ impl View {
         (member.node == self.node || !self.cluster_state.is_dormant(member.node)).then_some(member)
     }
 
-    /// The hosts that have a config: the member and its config.
-    #[doc(hidden)]
-    pub fn hosts(&self) -> impl Iterator<Item = (&Arc<MemberInfo>, &Arc<SignedConfig>)> {
-        self.configs.iter().filter_map(|(node, config)| {
-            self.cluster_state
-                .member(*node)
-                .map(|member| (member, config))
-        })
-    }
-
-    /// The config of the host with this name.
-    #[doc(hidden)]
-    pub fn config_of(&self, host: &NodeName) -> Option<&Arc<SignedConfig>> {
-        self.cluster_state
-            .member_by_name(host)
-            .and_then(|member| self.configs.get(&member.node))
-    }
-
-    /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last
-    /// ids. Never send clients to their addresses: other machines may have these now. A host that
-    /// has returned is here under its new id, until its new config arrives.
-    pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
-        &self.cluster_state.local.last_configs
-    }
-
-    /// Replaces the [last configs](Self::last_configs).
-    pub fn set_last_configs(&mut self, configs: OrdMap<NodeId, Arc<SignedConfig>>) {
-        self.cluster_state.local.last_configs = configs;
-    }
-
     /// Whether this node can reach a member. A subscriber also knows this for other sites, and
     /// without a leader for other neighborhoods. Members of which this node knows nothing count as
     /// reachable.
@@ -127,11 +97,6 @@ impl View {
     pub fn is_restarting(&self, node: NodeId) -> bool {
         self.cluster_state.restarting_until(node).is_some()
             && !self.cluster_state.local.overdue_restarts.contains(&node)
-    }
-
-    /// Sets the members of this node's site for which [`View::is_restarting`] has ended.
-    pub fn set_overdue_restarts(&mut self, members: OrdSet<NodeId>) {
-        self.cluster_state.local.overdue_restarts = members;
     }
 
     /// The site of this node.
@@ -153,20 +118,10 @@ impl View {
             .map_or(usize::MAX, |index| index + 1)
     }
 
-    /// Sets the other sites for [`View::site_rank`], the nearest first.
-    pub fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
-        self.cluster_state.local.nearest_sites = sites;
-    }
-
     /// The voter to which a host [of a ship](MemberInfo::is_aboard) keeps its connection. Only that
     /// host and the voters know it. `None` while the host has no such connection.
     pub fn home_voter_of(&self, node: NodeId) -> Option<NodeId> {
         self.cluster_state.local.home_voters.get(&node).copied()
-    }
-
-    /// Sets the voters for [`View::home_voter_of`], by host.
-    pub fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
-        self.cluster_state.local.home_voters = voters;
     }
 
     /// Whether clients should be sent to a member's services.
@@ -188,6 +143,53 @@ impl View {
 }
 
 // These are not methods of the view, because applications are not offered them.
+/// What the node and the built-in roles need.
+#[doc(hidden)]
+impl View {
+    /// The hosts that have a config: the member and its config.
+    pub fn hosts(&self) -> impl Iterator<Item = (&Arc<MemberInfo>, &Arc<SignedConfig>)> {
+        self.configs.iter().filter_map(|(node, config)| {
+            self.cluster_state
+                .member(*node)
+                .map(|member| (member, config))
+        })
+    }
+
+    /// The config of the host with this name.
+    pub fn config_of(&self, host: &NodeName) -> Option<&Arc<SignedConfig>> {
+        self.cluster_state
+            .member_by_name(host)
+            .and_then(|member| self.configs.get(&member.node))
+    }
+
+    /// The last configs of the hosts that are [down](ClusterState::absent_hosts), by their last
+    /// ids. Never send clients to their addresses: other machines may have these now. A host that
+    /// has returned is here under its new id, until its new config arrives.
+    pub fn last_configs(&self) -> &OrdMap<NodeId, Arc<SignedConfig>> {
+        &self.cluster_state.local.last_configs
+    }
+
+    /// Replaces the [last configs](Self::last_configs).
+    pub fn set_last_configs(&mut self, configs: OrdMap<NodeId, Arc<SignedConfig>>) {
+        self.cluster_state.local.last_configs = configs;
+    }
+
+    /// Sets the members of this node's site for which [`View::is_restarting`] has ended.
+    pub fn set_overdue_restarts(&mut self, members: OrdSet<NodeId>) {
+        self.cluster_state.local.overdue_restarts = members;
+    }
+
+    /// Sets the other sites for [`View::site_rank`], the nearest first.
+    pub fn set_nearest_sites(&mut self, sites: Arc<[Option<SiteName>]>) {
+        self.cluster_state.local.nearest_sites = sites;
+    }
+
+    /// Sets the voters for [`View::home_voter_of`], by host.
+    pub fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
+        self.cluster_state.local.home_voters = voters;
+    }
+}
+
 impl PortProbes {
     /// The results in a view. `None` if its node tries no ports.
     pub fn of(view: &View) -> Option<&Self> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_client::BoxFuture;
+use hivemind_client::internal::BoxFuture;
 use hivemind_core::ids::{NodeId, NodeName};
 use hivemind_core::machine::Phase;
 use hivemind_runtime::NodeHandle;

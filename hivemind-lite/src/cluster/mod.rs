@@ -72,7 +72,7 @@ impl Cluster {
             .unwrap_or_else(PoisonError::into_inner);
         let mut supervisors: Vec<SupervisorHandle> = supervisors.values().cloned().collect();
         // Shorter names come first, so that voter10 follows voter9.
-        supervisors.sort_by_key(|supervisor| {
+        supervisors.sort_by_cached_key(|supervisor| {
             let NodeDefinition {
                 name, node_type, ..
             } = &*supervisor.definition;
@@ -127,7 +127,7 @@ impl Cluster {
                 .remove(file);
             change
                 .removed
-                .extend(host.filter(|name| change.changed.iter().all(|host| host.name() != name)));
+                .extend(host.filter(|name| change.changed.iter().all(|host| host.name != *name)));
         }
         for name in change.removed {
             let Some(supervisor) = self.supervisor(&name) else {
@@ -155,7 +155,7 @@ impl Cluster {
             });
         }
         for host in change.changed {
-            self.host(host.name()).publish(host).await;
+            self.host(&host.name).publish(host).await;
         }
         self.shared.save_addresses();
     }
@@ -211,7 +211,7 @@ impl Cluster {
                 continue;
             };
             let is_known = self.supervisor(&name).is_some()
-                || change.changed.iter().any(|host| *host.name() == name);
+                || change.changed.iter().any(|host| host.name == name);
             if is_known || !self.shared.data_folder.has_node(&name) {
                 continue;
             }

@@ -10,7 +10,7 @@ use hivemind_core::ids::NodeId;
 use hivemind_core::machine::HaltReason;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::InstalledRole;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_runtime::{FeedItem, Node, NodeBuilder, NodeHandle, NodeStartError, StopReason};

@@ -20,7 +20,7 @@ pub struct ConsulSwitch {
 
 impl ConsulSwitch {
     /// The table that has the decision. Only administrators can change it.
-    pub const TABLE: &str = hivemind_records::internal::CONSUL_SWITCH_TABLE;
+    pub const TABLE: &str = hivemind_records::CONSUL_SWITCH_TABLE;
     /// Its key in that table.
     pub const KEY: &str = "sites";
 

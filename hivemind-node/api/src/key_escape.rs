@@ -5,8 +5,7 @@
 //! wildcard gets `∅` at its end. Escaping twice changes nothing, so a reader can also name a key as
 //! the table has it. `key-names.js` has these rules for the console.
 
-use hivemind_records::internal::{ALL_KEYS, mark_of};
-use hivemind_records::later::PROTECTED;
+use hivemind_records::{ALL_KEYS, PROTECTED, mark_of};
 
 const MARK: char = '∅';
 

@@ -36,7 +36,7 @@ pub const STALE_SINCE: &str = "hivemind-stale-since";
 /// With this request header, a read of keys fails as soon as the node knows that it is offline. The
 /// client can then read the node's cache.
 pub const FAIL_FAST: &str = "hivemind-fail-fast";
-/// The response of `/healthz` has this header if each write of records obeys `Idempotency-Key`. Otherwise, only plain writes do.
+/// The response of `/healthz` has this header. Without it, clients of 0.1.5 retry no transaction.
 pub const REPEATS_WRITES: &str = "hivemind-repeats-writes";
 /// The header and its value by which a client asks for all of a list, even if the node must get it from another one (RFC 7240).
 pub const PREFER_COMPLETE: (&str, &str) = ("prefer", "complete");

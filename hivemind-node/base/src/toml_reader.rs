@@ -54,7 +54,7 @@ impl<Problem> ErrorList<Problem> {
 
     /// The first [`MAX_ERRORS`] by position, and the number of the others.
     pub fn into_first(mut self) -> (Vec<KeyError<Problem>>, usize) {
-        self.0.sort_by_key(|error| error.position);
+        self.0.sort_by_cached_key(|error| error.position);
         let omitted = self.0.len().saturating_sub(MAX_ERRORS);
         self.0.truncate(MAX_ERRORS);
         (self.0, omitted)

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use clap::Args;
-use hivemind_client::ApiRequest;
+use hivemind_client::internal::ApiRequest;
 use hivemind_core::printable::Printable;
 use http::Method;
 use serde::{Deserialize, Serialize};

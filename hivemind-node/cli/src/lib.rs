@@ -71,7 +71,7 @@ pub fn main() -> ExitCode {
         Ok(runtime) => {
             let result = runtime.block_on(run(cli, &printer));
             // A DNS lookup may still block a thread. Do not wait for it.
-            hivemind_runtime::internal::shut_down_promptly(runtime);
+            hivemind_runtime::shut_down_promptly(runtime);
             result
         }
         Err(error) => Err(CliError::Refused(format!("cannot create threads: {error}"))),

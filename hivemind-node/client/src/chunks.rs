@@ -2,8 +2,7 @@
 
 use std::sync::Arc;
 
-use hivemind_records::Revision;
-use hivemind_records::internal::{ChunkSize, Page, PageStart, Query, Reply, requests, wire};
+use hivemind_records::{ChunkSize, Page, PageStart, Query, Reply, Revision, requests, wire};
 use tokio::time::Instant;
 
 use crate::sending::Requests as _;

@@ -4,11 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::ExtendBody;
-use hivemind_records::internal::{Fetched, Query, Wanted, requests, wire};
 use hivemind_records::query_queue::QUERY_WAIT;
-use hivemind_records::{ConsumerScan, Delivery, Record, Revision, Settlement, StreamName, Subject};
+use hivemind_records::{
+    ConsumerScan, Delivery, Fetched, Query, Record, Revision, Settlement, StreamName, Subject,
+    Wanted, requests, wire,
+};
 use tokio::time::{Instant, timeout};
 
+use crate::node_access::NodeSide as _;
 use crate::sending::Requests as _;
 use crate::transport::http_records::WAIT;
 use crate::unique_id::unique_id;

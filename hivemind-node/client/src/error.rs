@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use hivemind_api::model::{ApiErrorBody, ApiErrorKind, PROBLEM_PREFIX};
 use hivemind_records::access::AccessError;
-use hivemind_records::internal::{FileRefusal, Refusal};
-use hivemind_records::{ RunError, StreamNameError, SubjectError};
+use hivemind_records::{FileRefusal, Refusal, RunError, StreamNameError, SubjectError};
 use thiserror::Error;
 
 /// Why a request to a region failed. [`ClientError::kind`] and [`ClientError::may_have_changed`]
@@ -150,7 +149,7 @@ pub enum ClientError {
     #[error("{reason}")]
     #[non_exhaustive]
     StepFailed {
-        /// The key of the step. 
+        /// The key of the step.
         key: String,
         /// Which step has failed, and why.
         reason: String,
@@ -268,35 +267,35 @@ impl ClientError {
     }
 
     /// Why the region has refused the request. `None` if the error is not a
-/// [`ClientError::Refused`].
-pub fn refusal(&self) -> Option<&Refusal> {
-match self {
-ClientError::Refused(refusal) => Some(refusal),
-_ => None,
-}
-}
+    /// [`ClientError::Refused`].
+    pub fn refusal(&self) -> Option<&Refusal> {
+        match self {
+            ClientError::Refused(refusal) => Some(refusal),
+            _ => None,
+        }
+    }
 
-/// Whether it is [`Refusal::NoSuchStream`].
-pub fn is_missing_stream(&self) -> bool {
-matches!(self.refusal(), Some(Refusal::NoSuchStream { .. }))
-}
+    /// Whether it is [`Refusal::NoSuchStream`].
+    pub fn is_missing_stream(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::NoSuchStream { .. }))
+    }
 
-/// Whether it is [`Refusal::NoSuchConsumer`].
-pub fn is_missing_consumer(&self) -> bool {
-matches!(self.refusal(), Some(Refusal::NoSuchConsumer { .. }))
-}
+    /// Whether it is [`Refusal::NoSuchConsumer`].
+    pub fn is_missing_consumer(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::NoSuchConsumer { .. }))
+    }
 
-/// Whether it is [`Refusal::Conflict`].
-pub fn is_conflict(&self) -> bool {
-matches!(self.refusal(), Some(Refusal::Conflict { .. }))
-}
+    /// Whether it is [`Refusal::Conflict`].
+    pub fn is_conflict(&self) -> bool {
+        matches!(self.refusal(), Some(Refusal::Conflict { .. }))
+    }
 
-/// See [`Refusal::is_denial`].
-pub fn is_denial(&self) -> bool {
-self.refusal().is_some_and(Refusal::is_denial)
-}
+    /// See [`Refusal::is_denial`].
+    pub fn is_denial(&self) -> bool {
+        self.refusal().is_some_and(Refusal::is_denial)
+    }
 
-/// Whether the request needs records that no voter can read. The caller is not at fault, and it
+    /// Whether the request needs records that no voter can read. The caller is not at fault, and it
     /// can succeed after their salvage.
     pub fn is_about_lost_records(&self) -> bool {
         match self {
@@ -334,4 +333,3 @@ fn kind_of(refusal: &Refusal) -> ApiErrorKind {
         }
     }
 }
-

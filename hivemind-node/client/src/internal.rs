@@ -3,35 +3,47 @@
 
 pub use hivemind_records::access::AccessRules;
 pub use hivemind_records::{
-ANONYMOUS, AUDIT_CHANGE, AUDIT_READ, ChangeQuery, Changes, ChunkSize, Condition, ConsumerConfig, ConsumerScan, ConsumerStatus, CredentialTie, Entries, Entry, EntryQuery, FailedRecord, Failure, Fetched, LeftOut, MAX_STEPS, MemberTie, Moment, Operation, OperationRetry, Outcome, PRIVATE_LOGS, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, PROTECTED, Page, Piece, Query, QueryRetry, QueueLength, QueueReport, QueuedBatch, QueuedEvent, ReaderSecret, Reply, Request, RequestKey, RequestStep, Returned, SESSIONS_TABLE, SYSLOG_CONSUMERS, Sender, Session, SessionCommand, Step, StreamStatus, Ticket, Transaction, Value, Wanted, Written, answer_from_copy, prefix_meets_path, requests, wire,
+    ANONYMOUS, AUDIT_CHANGE, AUDIT_READ, ChangeQuery, Changes, ChunkSize, Condition,
+    ConsumerConfig, ConsumerScan, ConsumerStatus, CredentialTie, Entries, Entry, EntryQuery,
+    FailedRecord, Failure, Fetched, LeftOut, MAX_STEPS, MemberTie, Moment, Operation,
+    OperationRetry, Outcome, PRIVATE_LOGS, PROBLEM_HOOK_CONSUMERS, PROBLEM_HOOK_KEYS, PROTECTED,
+    Page, Piece, Query, QueryRetry, QueueLength, QueueReport, QueuedBatch, QueuedEvent,
+    ReaderSecret, Reply, Request, RequestKey, RequestStep, Returned, SESSIONS_TABLE,
+    SYSLOG_CONSUMERS, Sender, Session, SessionCommand, Step, StreamStatus, Ticket, Transaction,
+    Value, Wanted, Written, answer_from_copy, prefix_meets_path, requests, wire,
 };
 
 pub use crate::chunks::{count_within, transfer_chunk};
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
 
 pub use crate::keys::fenced_transaction::FencedTransaction;
+pub use crate::keys::key_client::KeyClient;
+pub use crate::keys::key_pages::{KeyPages, RecordSelection};
 pub use crate::keys::partial_lists::require_whole;
 pub use crate::lock::{resume_lock_request, with_shared_queue_entry};
+pub use crate::node_access::{BoxFuture, NodeAccess, NodeSide};
 pub use crate::own_instances::{
     check_instance_owner, delete_own_instance, mark_if_private, put_own_instance,
 };
-pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
-pub use crate::sending::{DatedReply, Link, Pending, Requests};
-pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
-pub use crate::unique_id::unique_id;
-pub use crate::keys::key_client::KeyClient;
-pub use crate::keys::key_pages::{KeyPages, RecordSelection};
-pub use crate::node_access::{BoxFuture, NodeAccess, NodeSide};
+pub use crate::renewals::{Lease, Renewals, now as lease_clock};
 pub use crate::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use crate::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
+pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::role_api::{ApiCall, ApiNode, RoleApi};
+pub use crate::sending::{DatedReply, Link, Pending, Requests};
 pub use crate::shared_reads::{ReadKey, SharedAnswer, SharedReads};
-pub use crate::transport::endpoint::{Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent};
-pub use crate::transport::server_address::{ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+pub use crate::transport::endpoint::{
+    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
+};
+pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
+pub use crate::transport::server_address::{
+    ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
+};
 pub use crate::transport::socket_owner::daemon_user_and_group;
+pub use crate::unique_id::unique_id;
+pub use crate::waiter::{Waiter, has_wait_queues};
 pub use crate::watcher::TableWatcher;
 pub use crate::watcher::cursor::WatchCursor;
-pub use crate::waiter::{Waiter, has_wait_queues};
 
 /// The paths of the HTTP API.
 pub mod routes {

@@ -39,18 +39,28 @@ use std::time::Duration;
 use bytes::Bytes;
 #[doc(inline)]
 pub use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
-use hivemind_records::internal::{Query, requests};
 #[doc(inline)]
 pub use hivemind_records::access::AccessError;
 #[doc(inline)]
-pub use hivemind_records::{Delivery, FileRefusal, LostRecords, NewRecord, Prohibition, ReadStart, Record, Refusal, Revision, RunError, SessionId, Settlement, StreamConfig, StreamName, StreamNameError, Subject, SubjectError, SubjectFilter};
-#[doc(inline)]
-pub use hivemind_types::time::Timestamp;
+pub use hivemind_records::{
+    Delivery, FileRefusal, LostRecords, NewRecord, Prohibition, ReadStart, Record, Refusal,
+    Revision, RunError, SessionId, Settlement, StreamConfig, StreamName, StreamNameError, Subject,
+    SubjectError, SubjectFilter,
+};
+use hivemind_records::{Query, requests};
 use hivemind_types::wire::access::PresentedSecret;
+#[doc(inline)]
+pub use hivemind_types::{
+    error::NameError,
+    ids::NodeName,
+    time::Timestamp,
+    wire::access::{CredentialId, Label, LabelError, Right},
+    wire::grants::Grant,
+    wire::run::{RunId, RunSpecError},
+};
 
 pub use self::consumer_reader::ConsumerReader;
 pub use self::error::ClientError;
-use self::error::Refused as _;
 pub use self::keys::KeyValue;
 use self::keys::key_client::KeyClient;
 pub use self::keys::stale_reads::MaybeStale;
@@ -269,9 +279,6 @@ impl RegionClient {
             ..self
         }
     }
-
-
-
 
     /// Writes records: all of them or none.
     ///

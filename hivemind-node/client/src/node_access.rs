@@ -5,15 +5,13 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::internal::Query;
-use hivemind_records::{NewRecord, ReadStart, StreamName, SubjectFilter};
+use hivemind_records::{NewRecord, Query, ReadStart, StreamName, SubjectFilter};
 use hivemind_types::wire::access::PresentedSecret;
 use tokio::time::{Instant, sleep_until};
 
-use crate::error::Refused as _;
-use crate::sending::{Link, Requests as _};
-use crate::role_api::ApiNode;
 use crate::retry::Retry;
+use crate::role_api::ApiNode;
+use crate::sending::{Link, Requests as _};
 use crate::{Access, ClientError, Consistency, RegionClient};
 
 /// The minimum time between two checks whether a stream exists.
@@ -24,17 +22,23 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A node that sends the requests of clients to the voters of a region.
 pub trait NodeAccess: Link + Debug + Send {
-/// Adds events to the queue of the node. `key` is the idempotency key of the request.
-fn queue<'a>(&'a self, client: &'a RegionClient, stream: &'a StreamName, records: &'a [NewRecord], key: Option<&'a str>) -> BoxFuture<'a, Result<(), ClientError>>;
+    /// Adds events to the queue of the node. `key` is the idempotency key of the request.
+    fn queue<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        stream: &'a StreamName,
+        records: &'a [NewRecord],
+        key: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), ClientError>>;
 
-/// The same node, for transactions, sessions and services.
-fn api_node(&self) -> &dyn ApiNode;
+    /// The same node, for transactions, sessions and services.
+    fn api_node(&self) -> &dyn ApiNode;
 
-/// The label of a credential, if the node knows it.
-fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>>;
+    /// The label of a credential, if the node knows it.
+    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>>;
 
-/// Whether the node has not stopped.
-fn is_running(&self) -> bool;
+    /// Whether the node has not stopped.
+    fn is_running(&self) -> bool;
 }
 
 /// The methods of a [`RegionClient`] for the parts of a node. Applications do not need them.
@@ -68,19 +72,19 @@ pub trait NodeSide {
     fn credential(&self) -> Option<&PresentedSecret>;
 
     /// The same client for one request that may be a retry. None of its commands has an effect
-/// twice.
-#[must_use]
-fn with_retry(self, retry: Option<Arc<Retry>>) -> Self;
+    /// twice.
+    #[must_use]
+    fn with_retry(self, retry: Option<Arc<Retry>>) -> Self;
 
-/// See [`NodeSide::with_retry`].
-fn retry(&self) -> Option<&Retry>;
+    /// See [`NodeSide::with_retry`].
+    fn retry(&self) -> Option<&Retry>;
 
-/// Whether the last command had its effect in an earlier attempt of the request.
-fn was_repeated(&self) -> bool {
-self.retry().is_some_and(Retry::was_repeated)
-}
+    /// Whether the last command had its effect in an earlier attempt of the request.
+    fn was_repeated(&self) -> bool {
+        self.retry().is_some_and(Retry::was_repeated)
+    }
 
-/// Waits until a stream exists, but not for long. Returns whether it does.
+    /// Waits until a stream exists, but not for long. Returns whether it does.
     fn wait_for_stream(
         &self,
         stream: &StreamName,
@@ -128,14 +132,14 @@ impl NodeSide for RegionClient {
     }
 
     fn with_retry(self, retry: Option<Arc<Retry>>) -> Self {
-RegionClient { retry, ..self }
-}
+        RegionClient { retry, ..self }
+    }
 
-fn retry(&self) -> Option<&Retry> {
-self.retry.as_deref()
-}
+    fn retry(&self) -> Option<&Retry> {
+        self.retry.as_deref()
+    }
 
-async fn wait_for_stream(&self, stream: &StreamName) -> Result<bool, ClientError> {
+    async fn wait_for_stream(&self, stream: &StreamName) -> Result<bool, ClientError> {
         let stream = stream.clone();
         let filter = SubjectFilter::all();
         let query = Query::Records {

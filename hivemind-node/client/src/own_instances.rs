@@ -2,8 +2,7 @@
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Endpoint, Entry};
-use hivemind_records::internal::requests;
-use hivemind_records::{Record, Subject};
+use hivemind_records::{Record, Subject, requests};
 use hivemind_sections::catalog::is_site_local;
 use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::view::View;
@@ -24,9 +23,7 @@ pub fn mark_if_private(entry: &mut Entry, view: &View) {
     else {
         return;
     };
-    if host.addresses.is_empty()
-        || !host.addresses.iter().copied().all(is_site_local)
-    {
+    if host.addresses.is_empty() || !host.addresses.iter().copied().all(is_site_local) {
         return;
     }
     let is_private = |endpoint: Endpoint| {

@@ -53,7 +53,7 @@ pub enum Lost {
 }
 
 /// A clock that also runs while the machine sleeps.
-pub(crate) fn now() -> Time {
+pub fn now() -> Time {
     let time = clock_gettime(ClockId::Boottime);
     Time::from_origin(Duration::new(
         time.tv_sec.unsigned_abs(),
@@ -77,8 +77,10 @@ pub(crate) fn check_ttl(ttl: Duration) -> Result<(), ClientError> {
 }
 
 /// Something that the region ends unless it is renewed.
-pub(crate) trait Lease: Send + Sync + 'static {
+pub trait Lease: Send + Sync + 'static {
+    /// The client that renews it.
     fn client(&self) -> &RegionClient;
+    /// Extends it by its TTL.
     fn renew(&self) -> impl Future<Output = Result<(), ClientError>> + Send;
     /// Succeeds also if it has ended before.
     fn end(&self) -> impl Future<Output = Result<(), ClientError>> + Send;
@@ -102,7 +104,7 @@ impl State {
 
 /// The task that renews a lease. If this is dropped, the task ends the lease.
 #[derive(Debug)]
-pub(crate) struct Renewals {
+pub struct Renewals {
     state: watch::Receiver<State>,
     stop: oneshot::Sender<()>,
     task: JoinHandle<Result<(), ClientError>>,
@@ -110,7 +112,7 @@ pub(crate) struct Renewals {
 
 impl Renewals {
     /// Takes over a new lease, whose request was sent at `asked_at`.
-    pub(crate) async fn start(
+    pub async fn start(
         lease: impl Lease,
         ttl: Duration,
         asked_at: Time,
@@ -156,7 +158,8 @@ impl Renewals {
         self.state.borrow().times.valid_until().since(now())
     }
 
-    pub(crate) async fn lost(&self) -> Lost {
+    /// Returns when the lease is lost.
+    pub async fn lost(&self) -> Lost {
         let mut state = self.state.clone();
         loop {
             let stop_at = state.borrow_and_update().times.stop_at();
@@ -170,7 +173,8 @@ impl Renewals {
         }
     }
 
-    pub(crate) async fn end(self) -> Result<(), ClientError> {
+    /// Ends the lease.
+    pub async fn end(self) -> Result<(), ClientError> {
         drop(self.stop);
         self.task.await.unwrap_or(Err(ClientError::OutcomeUnknown))
     }

@@ -3,13 +3,13 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use hivemind_records::internal::wire;
+use hivemind_records::wire;
 use http::request::Parts;
 use http::{HeaderMap, header};
 use thiserror::Error;
 
-use crate::later::{RequestKey, RequestStep, Sender};
 use crate::request::IDEMPOTENCY_KEY;
+use hivemind_records::{RequestKey, RequestStep, Sender};
 
 /// The maximum length of the header `Idempotency-Key`.
 pub const MAX_IDEMPOTENCY_KEY: usize = 255;
@@ -37,7 +37,6 @@ pub fn idempotency_key(headers: &HeaderMap) -> Result<Option<&str>, IdempotencyK
         .filter(|key| (1..=MAX_IDEMPOTENCY_KEY).contains(&key.len()) && values.next().is_none());
     key.map(Some).ok_or(IdempotencyKeyError)
 }
-
 
 /// Makes each command of a request a step that the region applies only once. See
 /// [`NodeSide::with_retry`](crate::internal::NodeSide::with_retry).
@@ -67,14 +66,12 @@ impl Progress {
 }
 
 impl Retry {
-
     /// `None` without a key. The same key with another `user`,
     /// path, condition or body is another request.
     ///
     /// # Errors
     /// [`IdempotencyKeyError`].
     pub fn of(
-        
         sender: Sender,
         user: &str,
         head: &Parts,

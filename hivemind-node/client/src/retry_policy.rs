@@ -11,7 +11,6 @@ use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use hivemind_base::supervisor::Backoff;
 use tokio::time::{Instant, sleep};
 
-use crate::error::Refused as _;
 use crate::{ClientError, RETRY_DELAY};
 
 /// What the error of one attempt says about the request.

@@ -10,15 +10,15 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
-use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::grants::{Grants, Right};
 use hivemind_types::wire::site::HostDatacenter;
 use http::request::Parts;
 use http::{Response, StatusCode};
 
-
-use crate::{BoxFuture, RegionClient};
+use crate::RegionClient;
+use crate::node_access::BoxFuture;
 
 /// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The
 /// limits of the server apply, and its rules for TLS, `Host` and `Origin`. The role checks
@@ -27,12 +27,12 @@ pub trait RoleApi: Send + Sync {
     /// The addresses to listen on, and the name of their setting.
     fn addresses(&self) -> (&[SocketAddr], &'static str);
 
-    /// The datacenter of Consul in its settings. 
+    /// The datacenter of Consul in its settings.
     fn datacenter(&self) -> Option<HostDatacenter> {
         None
     }
 
-    /// Whether the addresses belong to Consul's agent until the operator switches. 
+    /// Whether the addresses belong to Consul's agent until the operator switches.
     fn has_standby(&self) -> bool {
         false
     }
@@ -116,5 +116,4 @@ pub trait ApiNode: std::fmt::Debug + Send + Sync {
 
     /// A client of a region, with the permissions of the node.
     fn region(&self, name: &str) -> RegionClient;
-
-    }
+}

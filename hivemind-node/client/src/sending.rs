@@ -7,13 +7,14 @@
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
-use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Request};
-use hivemind_records::{EVENTS, NewRecord, Revision, StreamConfig};
+use hivemind_records::{
+    EVENTS, NewRecord, Operation, Page, Query, Refusal, Reply, Request, Revision, StreamConfig,
+};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::region::RegionName;
 
-use crate::error::Refused as _;
-use crate::{Access, BoxFuture, ClientError, Consistency, Records, RegionClient};
+use crate::node_access::BoxFuture;
+use crate::{Access, ClientError, Consistency, Records, RegionClient};
 
 /// A reply, and its age.
 #[derive(Debug)]
@@ -69,7 +70,6 @@ pub trait Link: Sync {
         with_quorum
     }
 }
-
 
 /// Sends declared requests.
 pub trait Requests {
@@ -152,7 +152,6 @@ impl<'a, T> Pending<'a, T> {
             typed: |found| R::typed_reply(found.reply).ok_or(ClientError::OutcomeUnknown),
         }
     }
-
 }
 
 impl<T> Future for Pending<'_, T> {

@@ -114,7 +114,7 @@ impl RegionClient {
             Some(http) => Box::pin(instances_over_http(http, &names::label(service))).await?,
             None => self.instances_in_view(service)?,
         };
-        instances.sort_by_key(|instance| instance.address);
+        instances.sort_by_cached_key(|instance| instance.address);
         Ok(instances)
     }
 
@@ -162,7 +162,10 @@ async fn instances_over_http(http: &HttpClient, label: &str) -> Result<Vec<Insta
     let mut next = Some(start.clone());
     let mut instances = Vec::new();
     while let Some(after) = next.filter(|after| after.starts_with(&start)) {
-        let request = routes::services().with("service", label).with("after", after).get();
+        let request = routes::services()
+            .with("service", label)
+            .with("after", after)
+            .get();
         let request = request.header(
             HeaderName::from_static(PREFER_COMPLETE.0),
             HeaderValue::from_static(PREFER_COMPLETE.1),

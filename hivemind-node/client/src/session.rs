@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use hivemind_api::model::{ApiErrorKind, SessionBody, SessionInfo};
 
-use crate::SessionId;
+use crate::node_access::BoxFuture;
 use crate::renewals::{DEFAULT_TTL, Lease, Lost, Renewals, check_ttl, now};
 use crate::transport::http_client::parse;
 use crate::unique_id::unique_id;
-use crate::{BoxFuture, ClientError, RegionClient, milliseconds, routes};
+use crate::{ClientError, RegionClient, SessionId, milliseconds, routes};
 
 impl RegionClient {
     /// Creates a session: a lease that can hold many keys. The name is a description for people.

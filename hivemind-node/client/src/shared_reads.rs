@@ -14,7 +14,8 @@ use hivemind_types::wire::codec;
 use serde::Serialize;
 use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
 
-use crate::{Access, ClientError, Consistency, NodeSide as _, RegionClient};
+use crate::node_access::NodeSide as _;
+use crate::{Access, ClientError, Consistency, RegionClient};
 
 /// A response above this size in bytes is large.
 const LARGE_BYTES: usize = 64 << 10;

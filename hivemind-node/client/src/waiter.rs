@@ -1,6 +1,6 @@
 //! Waits in a wait queue at a voter, which wakes one waiter for each record or free lock.
 
-use hivemind_records::internal::{Ticket, Wanted, requests};
+use hivemind_records::{Ticket, Wanted, requests};
 use hivemind_types::wire::region::RegionName;
 use tokio::runtime::Handle;
 

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
-use hivemind_records::internal::requests;
+use hivemind_records::requests;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
@@ -21,9 +21,10 @@ use crate::retry_policy::Attempts;
 use crate::sending::Requests as _;
 use crate::stop::Stop;
 use crate::{
-    ApiErrorKind, ClientError, Consistency, ConsumerConfig, ConsumerReader, RETRY_DELAY, Record,
-    RegionClient, Revision, Settlement, StreamName, WRITE_REPETITION, milliseconds,
+    ApiErrorKind, ClientError, Consistency, ConsumerReader, RETRY_DELAY, Record, RegionClient,
+    Revision, Settlement, StreamName, WRITE_REPETITION, milliseconds,
 };
+use hivemind_records::ConsumerConfig;
 
 /// The maximum number of results in one request.
 const MAX_SETTLED: usize = 1_000;

@@ -8,7 +8,7 @@ use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
-use hivemind_core::internal::Symptom;
+use hivemind_core::Symptom;
 use hivemind_core::problem::ProblemKind;
 use hivemind_runtime::NodeHandle;
 use tokio::time::sleep;

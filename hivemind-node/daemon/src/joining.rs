@@ -36,7 +36,7 @@ impl Contacts {
             }
         }
         // A name may have IPv4 and IPv6 addresses. The token shows which of them the cluster uses.
-        addresses.sort_by_key(|seed| {
+        addresses.sort_by_cached_key(|seed| {
             token
                 .addresses()
                 .iter()

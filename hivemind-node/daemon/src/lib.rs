@@ -34,7 +34,7 @@ use hivemind_core::machine::{HaltReason, Phase};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::settings::Settings;
-use hivemind_runtime::internal::ProtocolRuntime;
+use hivemind_runtime::ProtocolRuntime;
 use hivemind_services::acme::AcmeTask;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -78,7 +78,7 @@ pub fn main() -> ExitCode {
         Ok(runtime) => {
             let result = runtime.block_on(run(&args.config));
             // A DNS lookup of a seed may still block a thread. Do not wait for it.
-            hivemind_runtime::internal::shut_down_promptly(runtime);
+            hivemind_runtime::shut_down_promptly(runtime);
             result
         }
         Err(source) => Err(DaemonError::System {

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
-use hivemind_core::internal::{ProblemSeverity, Symptom};
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::{ProblemSeverity, Symptom};
 use hivemind_runtime::NodeHandle;
 use tokio::time::sleep;
 

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_client::{ApiNode, BoxFuture, RegionClient};
+use hivemind_client::RegionClient;
+use hivemind_client::internal::{ApiNode, BoxFuture};
 use hivemind_sections::ServiceRegistry;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::CredentialId;
-use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::grants::{Grants, Right};
 use tokio::time::timeout;
@@ -102,5 +103,4 @@ impl ApiNode for NodeHandle {
     fn region(&self, name: &str) -> RegionClient {
         self.region(name)
     }
-
-    }
+}

@@ -8,10 +8,10 @@
 /// All these targets begin with this.
 pub const PREFIX: &str = "hivemind::audit::";
 /// A change that needs the permission `admin`, or that drains a host.
-pub const CHANGE: &str = hivemind_client::later::AUDIT_CHANGE;
+pub const CHANGE: &str = hivemind_client::internal::AUDIT_CHANGE;
 /// Any other request that may change something, such as records or services.
 pub const WRITE: &str = "hivemind::audit::write";
 /// A request that its sender may not make.
 pub const REFUSAL: &str = "hivemind::audit::refusal";
 /// A read of protected keys.
-pub const READ: &str = hivemind_client::later::AUDIT_READ;
+pub const READ: &str = hivemind_client::internal::AUDIT_READ;

@@ -27,8 +27,8 @@ mod event_queue;
 mod feed;
 mod group_calls;
 mod handle;
-mod migrated_folder;
 pub mod measurements;
+mod migrated_folder;
 mod node;
 pub mod outbox;
 mod pipeline;
@@ -53,8 +53,8 @@ pub mod testing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hivemind_core::BackupMessage;
 use hivemind_core::context::Report;
-use hivemind_core::internal::BackupMessage;
 use hivemind_core::role::MetricsReader;
 use hivemind_core::view::View;
 use hivemind_transport::Transport;
@@ -77,37 +77,33 @@ use crate::runs::local_files::RunFiles;
 use crate::table_copies::TableCopies;
 
 pub use announcements::Announcements;
+pub use backup::cluster::{NodeBackupError, StartBackupError, start_backup};
 pub use backup::offline::{backup_stream, sealed_ca_key, stored_trusted_cas};
 pub use backup::one_region::{
-        RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
-    };
+    RegionBackupError, add_to_upload, head_for_upload, plan_region_restore, start_region_backup,
+};
 pub use backup::sealed_text::MIN_PASSPHRASE;
 pub use backup::stream::backup_failures;
-pub use driver::ProtocolRuntime;
-pub use pipeline::max_chunk_size;
-pub use route_uses::release_guard;
-pub use rpc::error::RpcError;
-pub use rpc::member_checks::find_working_member;
-pub use rpc::tunnel::try_open_tunnel;
-pub use runs::rollout::forbid_reboots;
-pub use runs::upload::Upload;
-pub use runtime_shutdown::shut_down_promptly;
-pub use hivemind_storage::internal::{DiskBudget, DiskUse};
-pub use backup::cluster::{NodeBackupError, StartBackupError};
-pub use driver::{AppliedEvent, NodeStatus, RoleReport, StopReason};
+pub use driver::{AppliedEvent, NodeStatus, ProtocolRuntime, RoleReport, StopReason};
 pub use event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
 pub use feed::{Feed, FeedItem};
-pub use handle::{
-    NodePublishError, ReadError, RegionCopy, until_offline,
-};
+pub use handle::{NodePublishError, ReadError, RegionCopy, until_offline};
+pub use hivemind_storage::{DiskBudget, DiskUse};
 pub use node::{
     CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest,
     MembershipError, NewCredential, Node, NodeBuilder, NodeStartError, SecretCreationError,
-    ServeError, advertised_addresses, own_address,
+    ServeError, advertised_addresses, issue_credential_by, own_address,
 };
+pub use pipeline::max_chunk_size;
 pub use reconciler::ApplyStatus;
 pub use recovery::{RecoveryKey, RecoveryStatement, RecoveryTextError};
-pub use rpc::tunnel::Tunnel;
+pub use route_uses::release_guard;
+pub use rpc::error::RpcError;
+pub use rpc::member_checks::find_working_member;
+pub use rpc::tunnel::{Tunnel, try_open_tunnel};
+pub use runs::rollout::forbid_reboots;
+pub use runs::upload::Upload;
+pub use runtime_shutdown::shut_down_promptly;
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
 pub use state_machine::{
@@ -157,4 +153,3 @@ pub struct NodeHandle {
     /// The regions of its site that have no sessions from before that reboot.
     regions_knowing_boot: watch::Sender<BTreeSet<String>>,
 }
-

@@ -7,8 +7,8 @@ use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 
-use hivemind_core::internal::may_overtake;
-use hivemind_records::internal::{ChunkSize, Piece};
+use hivemind_core::may_overtake;
+use hivemind_records::{ChunkSize, Piece};
 use tokio::time::{Instant, sleep_until};
 
 use crate::NodeHandle;

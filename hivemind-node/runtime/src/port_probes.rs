@@ -7,10 +7,10 @@
 use std::sync::Arc;
 
 use hivemind_base::net::is_local_address;
-use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::time::Time;
 use hivemind_core::view::View;
+use hivemind_core::{Source, SourceState};
 use hivemind_sections::{
     PortProbe, PortProbes, PortState, ProbePlanner, ProbeSchedule, is_on_loopback,
 };

@@ -4,9 +4,9 @@
 use std::collections::BTreeMap;
 
 use hivemind_base::supervisor::{ProblemSources, Supervisor};
-use hivemind_core::internal::{ROLE_REPORT_PREFIX, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::ProblemReporter;
+use hivemind_core::{ROLE_REPORT_PREFIX, Symptom};
 use tokio::sync::watch;
 
 /// The current problems by source.
@@ -98,7 +98,7 @@ impl ProblemSubscriber {
             .values()
             .flat_map(|symptoms| symptoms.iter().enumerate())
             .collect();
-        symptoms.sort_by_key(|(turn, _)| *turn);
+        symptoms.sort_by_cached_key(|(turn, _)| *turn);
         Some(
             symptoms
                 .into_iter()

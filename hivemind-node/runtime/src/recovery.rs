@@ -4,8 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::BASE64URL_NOPAD;
+use hivemind_core::continues_outvoted_copy;
 use hivemind_core::ids::PublicKey;
-use hivemind_core::internal::continues_outvoted_copy;
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{InputAnswer, Machine, MachineInput, Phase, RecoveryError};
 use hivemind_core::wire::certificate_authority::CertificateBytes;

@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use hivemind_core::wire::run::RunId;
-use hivemind_records::internal::RolloutProgress;
-use hivemind_types::internal::{Standing, Substitutes};
+use hivemind_records::RolloutProgress;
+use hivemind_types::{Standing, Substitutes};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,11 +8,11 @@
 use std::time::{Duration, SystemTime};
 
 use hivemind_api::rfc3339;
-use hivemind_core::internal::{ProblemSubject, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::credential_terms::Period;
+use hivemind_core::{ProblemSubject, Symptom};
 use hivemind_pki::{Validity, certificate_validity};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_base::net::{accepts_remote_clients, is_redundant_fallback, listen, listen_early};
 use hivemind_base::supervisor::{TaskOwner as _, TaskTracker};
-use hivemind_client::RoleApi;
+use hivemind_client::internal::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::wire::site::HostDatacenter;
 use hivemind_runtime::NodeHandle;

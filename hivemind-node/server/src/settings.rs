@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{DaemonSettings, Reloaded};
 use hivemind_api::{Anonymous, DEFAULT_HTTP_PORT};
-use hivemind_client::BoxFuture;
+use hivemind_client::internal::BoxFuture;
 use hivemind_core::role::{MetricsReader, RoleSpec};
 use hivemind_runtime::NodeHandle;
 use tokio::sync::oneshot;

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_core::internal::{Diagnosis, ProblemSeverity, ProblemSubject, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::credential_terms::Period;
+use hivemind_core::{Diagnosis, ProblemSeverity, ProblemSubject, Symptom};
 
 use crate::catalog::ServiceHealth;
 
@@ -71,9 +71,9 @@ fn notice(name: &str) -> Symptom {
 
 #[cfg(test)]
 mod tests {
+    use hivemind_core::ProblemList;
     use hivemind_core::ids::NodeName;
-    use hivemind_core::internal::ProblemList;
-    use hivemind_types::internal::SymptomReport;
+    use hivemind_types::SymptomReport;
 
     use super::*;
 

@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_core::internal::{Diagnosis, ProblemList, ProblemSeverity, ProblemSubject};
+use hivemind_core::{Diagnosis, ProblemList, ProblemSeverity, ProblemSubject};
 use tokio::time::Instant;
 
 use crate::catalog::ServiceHealth;
@@ -114,9 +114,9 @@ impl FailingServices {
 #[cfg(test)]
 mod tests {
     use hivemind_core::ids::NodeName;
-    use hivemind_core::internal::{Symptom, SymptomReport};
     use hivemind_core::problem::ProblemKind;
     use hivemind_core::time::Timestamp;
+    use hivemind_core::{Symptom, SymptomReport};
 
     use super::*;
 

@@ -2,17 +2,17 @@
 //! hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, ServiceStatus};
 use hivemind_core::ids::{NodeId, NodeName};
-use hivemind_core::internal::{ProblemList, ProblemSeverity, ProblemSubject, Symptom, host_list};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
+use hivemind_core::{ProblemList, ProblemSeverity, ProblemSubject, Symptom, host_list};
 use hivemind_runtime::NodeHandle;
-use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
-use hivemind_sections::{HostProbes, PortProbes, PortState};
+use hivemind_sections::{HostProbes, PortProbes, PortState, Section as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::catalog::{Catalog, SharedCatalog};
@@ -182,14 +182,14 @@ fn stopped_services(catalog: &Catalog) -> Vec<Symptom> {
     };
     stopped
         .flat_map(|host| catalog.on_host(host.node))
-        .filter_map(describe)
+        .filter_map(|instance| describe(instance))
         .collect()
 }
 
 fn healthy_instances<'a>(
     catalog: &'a Catalog,
     service: &str,
-) -> impl Iterator<Item = &'a ListedInstance> {
+) -> impl Iterator<Item = &'a Arc<ListedInstance>> {
     catalog.of_service(service).filter(|instance| {
         matches!(
             instance.status,

@@ -18,7 +18,7 @@ pub async fn declare(node: &NodeHandle, datacenter: &HostDatacenter) {
     while let Some(view) = node.wait_for_view(|view| is_due(view, datacenter)).await {
         // The next view shows the outcome.
         let _ = node
-            .propose_operation(ControlOperation::DeclareDatacenter {
+            .propose(ControlOperation::DeclareDatacenter {
                 node: view.node,
                 datacenter: datacenter.clone(),
             })

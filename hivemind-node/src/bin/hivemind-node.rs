@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    hivemind_node::daemon::main()
+    hivemind_daemon::main()
 }

@@ -3,5 +3,5 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    hivemind_node::cli::main()
+    hivemind_cli::main()
 }

@@ -34,18 +34,22 @@ use hivemind_core::wire::member_info::MemberInfo;
 
 pub use data_folder::file_lock::wait_until_unlocked;
 pub use data_folder::setup_marker::{DataFolderSetup, remove_setup_marker};
+pub use data_folder::start_reserve::keep_start_reserve;
 pub use data_folder::{LOCK_FILE, content_names, lock_folder};
+pub use disk_budget::{DiskBudget, DiskUse, Space};
 pub use error::{OpenError, WriteError};
 pub use identity_file::NodeKey;
 pub use newer_data::refuse_newer_data;
+pub use raft_log::scrub::LogScrubber;
+pub use raft_store::group_logs::SnapshotWriter;
 pub use raft_store::group_logs::{GroupLogs, Written};
 pub use record_files::RecordFiles;
+pub use stopped_folder::{StoppedFolder, StoppedFolderError};
 
 pub use cache::read_cache;
 use cache::{Cache, Change as CacheChange};
 pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
-use disk_budget::DiskBudget;
 use identity_file::IdentityFile;
 use own_config_file::OwnConfigFile;
 use raft_folders::RaftFolders;
@@ -53,24 +57,6 @@ use raft_store::RaftStore;
 use raft_store::group_logs::Logs;
 use record_files::in_memory::FilesInMemory;
 use snapshot_files::LogOwner;
-
-/// What only other crates of hivemind need. It is not offered to applications, and may change with
-/// any version.
-pub mod internal {
-    pub use crate::data_folder::start_reserve::keep_start_reserve;
-    pub use crate::disk_budget::{DiskBudget, DiskUse, Space};
-    pub use crate::raft_log::scrub::LogScrubber;
-    pub use crate::raft_store::group_logs::SnapshotWriter;
-    pub use crate::stopped_folder::{StoppedFolder, StoppedFolderError};
-
-    /// The budget of the data directory. It has no limit without one.
-    pub fn disk_budget(storage: &crate::Storage) -> DiskBudget {
-        match &storage.backend {
-            crate::Backend::Disk(disk) => disk.budget.clone(),
-            crate::Backend::Memory { .. } => DiskBudget::default(),
-        }
-    }
-}
 
 /// Reads the identity and the key from a data directory without locking it, so that this also works
 /// while a daemon runs. Returns `None` if the directory has no identity file yet.
@@ -200,8 +186,16 @@ impl Storage {
         }
     }
 
-    /// The checks of the Raft logs. Not offered to applications.
-    pub fn log_checks(&self) -> Vec<internal::LogScrubber> {
+    /// The budget of the data directory. It has no limit without one.
+    pub fn disk_budget(&self) -> DiskBudget {
+        match &self.backend {
+            Backend::Disk(disk) => disk.budget.clone(),
+            Backend::Memory { .. } => DiskBudget::default(),
+        }
+    }
+
+    /// The checks of the Raft logs.
+    pub fn log_checks(&self) -> Vec<LogScrubber> {
         match &self.backend {
             Backend::Disk(disk) => vec![
                 disk.control.check.clone(),

@@ -7,8 +7,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::{ClusterId, GroupId, NodeName};
-use hivemind_core::internal::{FoundLog, LogLoss};
 use hivemind_core::storage::{FileId, RecoveredRaftLog};
+use hivemind_core::{FoundLog, LogLoss};
 use thiserror::Error;
 
 use crate::damaged_files;

@@ -134,16 +134,17 @@ pub(super) async fn exchange_hellos(
                 HelloError::Lost => interrupted_handshake(&connection, own_hello.wire),
             })?;
         if hello.is_outdated() {
-    return Err(refuse_outdated(&connection));
-}
-Ok((stream, hello)) };
+            return Err(refuse_outdated(&connection));
+        }
+        Ok((stream, hello))
+    };
     // An outdated peer logs the reason of a refusal only while it waits for the hello.
-let (send, (receive, hello)) = if connection.side().is_server() {
-    let received = receive.await?;
-    (send.await?, received)
-} else {
-    tokio::try_join!(send, receive)?
-};
+    let (send, (receive, hello)) = if connection.side().is_server() {
+        let received = receive.await?;
+        (send.await?, received)
+    } else {
+        tokio::try_join!(send, receive)?
+    };
     let Hello {
         instance,
         wire,

@@ -52,7 +52,7 @@ pub(super) struct PeerConnection {
     pub(super) superseded: Notify,
     pub(super) last_activity: LastActivity,
     pub(super) last_received: LastActivity,
-pub(super) compact_datagrams: Mutex<CompactDatagrams>,
+    pub(super) compact_datagrams: Mutex<CompactDatagrams>,
     pub(super) meter: LinkMeter,
     pub(super) answers: Mutex<AnswerCheck>,
     pub(super) gaps: Mutex<GapCheck>,

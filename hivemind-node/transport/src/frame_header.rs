@@ -24,7 +24,7 @@ const _: () = assert!(STREAM_LIMIT < 1 << 24, "a length must fit in three bytes"
 /// Encodes or decodes the headers of one direction, in their order.
 #[derive(Debug)]
 pub(super) struct FrameHeaders {
-next_number: u8,
+    next_number: u8,
 }
 
 impl FrameHeaders {
@@ -54,8 +54,8 @@ impl FrameHeaders {
 
     fn take_number(&mut self) -> u8 {
         let number = self.next_number;
-self.next_number = number.checked_add(1).unwrap_or(FIRST_NUMBER);
-number
+        self.next_number = number.checked_add(1).unwrap_or(FIRST_NUMBER);
+        number
     }
 }
 
@@ -67,7 +67,10 @@ mod tests {
     fn a_length_outside_the_limits_is_no_header() {
         for length in [0, STREAM_LIMIT as u32 + 1] {
             let [_, high, middle, low] = length.to_be_bytes();
-            assert_eq!(FrameHeaders::new().decode([FIRST_NUMBER, high, middle, low]), None);
+            assert_eq!(
+                FrameHeaders::new().decode([FIRST_NUMBER, high, middle, low]),
+                None
+            );
         }
     }
 

@@ -87,7 +87,12 @@ impl Hello {
         wire: WireVersions,
         mut features: BTreeSet<FeatureName>,
     ) -> Self {
-        for name in [compact_datagrams::FEATURE, frame_header::FEATURE, OLDEST_PEER] { features.insert(FeatureName::known(name));
+        for name in [
+            compact_datagrams::FEATURE,
+            frame_header::FEATURE,
+            OLDEST_PEER,
+        ] {
+            features.insert(FeatureName::known(name));
         }
         Hello {
             instance,
@@ -97,9 +102,14 @@ impl Hello {
     }
 
     /// Whether its sender is older than 0.1.5. This is the gate's side in the transport.
-pub(super) fn is_outdated(&self) -> bool { !self.features.iter().any(|feature| feature.as_str() == OLDEST_PEER) }
+    pub(super) fn is_outdated(&self) -> bool {
+        !self
+            .features
+            .iter()
+            .any(|feature| feature.as_str() == OLDEST_PEER)
+    }
 
-pub(super) fn encode(&self) -> Vec<u8> {
+    pub(super) fn encode(&self) -> Vec<u8> {
         let names: Vec<&str> = self.features.iter().map(FeatureName::as_str).collect();
         let list = names.join(",");
         let length = u16::try_from(list.len()).expect("at most 67 names of 32 octets");

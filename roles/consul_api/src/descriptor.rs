@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use hivemind_client::RoleApi;
+use hivemind_client::internal::RoleApi;
 use hivemind_types::role::{
     Apply, InstalledRole, Role as _, RoleDescriptor, RoleHandle, RoleSettings, Setting,
     SettingError,

@@ -221,7 +221,7 @@ impl Apply<Zone> for DnsServer {
         let publishers = Arc::clone(&self.publishers);
         let standby = Arc::clone(&self.standby);
         let mut zones: Vec<_> = self.zones.zones().collect();
-        zones.sort_by_key(|zone| *zone != self.zones.cluster());
+        zones.sort_by_cached_key(|zone| *zone != self.zones.cluster());
         Some(Arc::new(DnsHandle {
             addresses: self
                 .running

@@ -290,7 +290,7 @@ impl RoleTask {
         }
         let last_valid = data_dir
             .and_then(read_last_valid)
-            .filter(|host| *host.name() == self.node.name);
+            .filter(|host| host.name == self.node.name);
         if let Some(last_valid) = &last_valid {
             host.continue_with(last_valid.clone());
         }

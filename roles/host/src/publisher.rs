@@ -12,10 +12,10 @@ use hivemind_sections::{
     Health, HealthStatus, SectionError, ServiceRegistry, ServiceRequestError, ServiceSelector,
 };
 use hivemind_types::ids::Seq;
-use hivemind_types::internal::{ExpectedDuring, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{PublishSectionsError, RoleContext};
 use hivemind_types::wire::host_config::Section;
+use hivemind_types::{ExpectedDuring, Symptom};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -40,7 +40,7 @@ const RECHECK_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) enum HostSource {
     /// All host files in this directory.
     Directory(PathBuf),
-    /// See [`role_for_supplied_host`](crate::internal::role_for_supplied_host).
+    /// See [`role_for_supplied_host`](crate::role_for_supplied_host).
     Supplied {
         host: watch::Receiver<Option<HostDefinition>>,
         on_published: Arc<dyn Fn(Seq) + Send + Sync>,

@@ -235,7 +235,7 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
             // nginx could not bind `[::1]`. It can bind `[::]`, but a reload is verified through
             // the first address.
             addresses.retain(|address| address.is_ipv4() || !address.ip().is_loopback());
-            addresses.sort_by_key(|address| address.is_ipv6());
+            addresses.sort_by_cached_key(|address| address.is_ipv6());
         }
         let problem = format!(
             "the list has no usable address; write the addresses of nginx: [\"0.0.0.0:{port}\"]"

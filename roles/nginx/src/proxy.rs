@@ -9,11 +9,11 @@ use std::time::Duration;
 use hivemind_base::net::is_local_address;
 use hivemind_base::supervisor::{Backoff, ProblemSources};
 use hivemind_sections::ProxyHandle;
-use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
 };
+use hivemind_types::{ExpectedDuring, ProblemSeverity, Symptom};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::{CertificateDemand, RouteUse};
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
+use hivemind_types::{ProblemSubject, Symptom};
 use serde::{Deserialize, Serialize};
 
 use crate::claim::Claim;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use hivemind_types::internal::{ProblemSeverity, Symptom};
+use hivemind_types::{ProblemSeverity, Symptom};
 
 use crate::handle::InstalledRoutes;
 

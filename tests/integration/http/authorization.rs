@@ -1,6 +1,6 @@
 //! Tests of permissions: credentials, anonymous access and proxies.
 
-use hivemind_node::http::model::ApiErrorKind;
+use hivemind_api::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::send_request;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_node::http::model::ApiErrorKind;
+use hivemind_api::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, limits, loopback};
 use hivemind_test_support::http::{JSON, get, send, send_raw, send_request};

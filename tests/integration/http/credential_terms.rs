@@ -36,7 +36,7 @@ async fn a_region_ends_secrets_by_its_own_clock_and_never_admits_monitoring() {
         .create_monitoring_credential(label, None)
         .await
         .unwrap();
-    node.propose_operation(ControlOperation::SwitchGrants { are_on: false })
+    node.propose(ControlOperation::SwitchGrants { are_on: false })
         .await;
     let view = within(
         "grants are off",

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use hivemind_api::model::{
+    ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, ListedInstance, LoggedEvent, Member,
+    Services, SyncCompleted,
+};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
-use hivemind_node::http::model::{
-    ApiErrorKind, Config, Event, EventPage, Gap, HostRemoved, ListedInstance, LoggedEvent, Member,
-    Services, SyncCompleted,
-};
 use hivemind_node::http::{HttpLimits, HttpSettings};
 use hivemind_sections::{Section as _, Service, ServiceSection};
 use hivemind_test_support::cluster::{Cluster, limits, loopback, name};

@@ -1,11 +1,11 @@
 //! Tests of optional features.
 
+use hivemind_api::model::{
+    ActionOutcome, ActionResult, ApiErrorKind, Feature, FeatureResult, Features,
+};
 use hivemind_core::machine::HaltReason;
 use hivemind_core::wire::command::Refusal;
 use hivemind_node::http::HttpListener;
-use hivemind_node::http::model::{
-    ActionOutcome, ActionResult, ApiErrorKind, Feature, FeatureResult, Features,
-};
 use hivemind_node::{Node, StopReason};
 use hivemind_test_support::cluster::{Cluster, loopback, wait_until_member, with_credentials};
 use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, get, get_until, send_request};

@@ -1,10 +1,10 @@
 //! Tests of the grants of credentials on records.
 
-use hivemind_node::http::HttpListener;
-use hivemind_node::http::model::{
+use hivemind_api::model::{
     ApiErrorBody, ApiErrorKind, ChangedCredential, Credentials, GrantsSetting, NewCredential,
     RecordPage, RevokeResult, Stream, Streams, SwitchedGrants, Written,
 };
+use hivemind_node::http::HttpListener;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{
     ADMIN, EventStream, HttpResponse, JSON, get_until, send_request,
@@ -346,9 +346,9 @@ async fn invalid_grants_are_refused() {
     let credential = listed
         .credentials
         .into_iter()
-        .find(|credential| credential.id == created.id)
+        .find(|credential| credential.credential.id == created.id)
         .unwrap();
-    assert_eq!(credential.grants, ["write */*"]);
+    assert_eq!(credential.credential.grants, ["write */*"]);
     let unknown = send_request(
         cluster.at,
         "POST",

@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+use hivemind_api::model::ApiErrorKind;
+use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     ClientError, Consistency, ConsumerConfig, HttpClient, HttpSettings as ClientSettings,
-    NewRecord, RegionClient, Refusal, Revision,
-    Settlement, StreamConfig, StreamName, Subject,
+    NewRecord, Refusal, RegionClient, Revision, Settlement, StreamConfig, StreamName, Subject,
 };
-use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::wait::within;
@@ -113,7 +112,9 @@ async fn conditions_deletions_and_batches_give_the_same_results_as_on_a_node() {
             config: StreamConfig::log(None),
             is_new: true,
         };
-        within("a stream", region.propose(create.clone())).await.unwrap();
+        within("a stream", region.propose(create.clone()))
+            .await
+            .unwrap();
         assert_eq!(
             region.propose(create.clone()).await,
             Err(Refusal::StreamExists {
@@ -121,8 +122,11 @@ async fn conditions_deletions_and_batches_give_the_same_results_as_on_a_node() {
             }
             .into())
         );
-        let streams = region.read(requests::Streams {}, Consistency::Latest).await.unwrap();
-assert!(
+        let streams = region
+            .read(requests::Streams {}, Consistency::Latest)
+            .await
+            .unwrap();
+        assert!(
             streams
                 .iter()
                 .any(|stream| stream.name == name("jobs")

@@ -221,7 +221,7 @@ async fn an_event_stream_that_is_not_read_makes_room_for_another_one() {
     let event = within("a free stream", open).await.next().await.unwrap();
     assert_eq!(
         event
-            .json::<hivemind_node::http::model::Record>()
+            .json::<hivemind_api::model::Record>()
             .text
             .map(|text| text.len()),
         Some(500_000)

@@ -3,8 +3,8 @@
 
 use std::net::SocketAddr;
 
+use hivemind_api::model::{ApiErrorKind, Lease};
 use hivemind_node::client::{HttpClient, HttpSettings};
-use hivemind_node::http::model::{ApiErrorKind, Lease};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{HttpResponse, JSON, get, send_request};
 use hivemind_test_support::wait::within;

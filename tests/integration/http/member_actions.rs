@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hivemind_core::view::View;
-use hivemind_node::http::model::{
+use hivemind_api::model::{
     ActionOutcome, ActionResult, ApiErrorKind, Event, EventPage, LeaveReason, Readiness, Status,
 };
+use hivemind_core::view::View;
 use hivemind_node::http::{HttpLimits, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, limits, loopback, name};
 use hivemind_test_support::http::{ADMIN, JSON, get, get_until, send_request};
@@ -70,7 +70,7 @@ async fn members_can_leave_and_be_evicted() {
         response.json::<EventPage>().next.as_deref() == Some(evicted.position.as_str())
     };
     let events: EventPage = get_until(cluster.at, "/api/v1/events", found).await.json();
-    let left_at = |event: hivemind_node::http::model::LoggedEvent| match event.event {
+    let left_at = |event: hivemind_api::model::LoggedEvent| match event.event {
         Event::Left { member, reason, .. } => Some((event.position, member, reason)),
         _ => None,
     };

@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
+use hivemind_api::model::{ApiErrorKind, Event, HistoryEntryKind, LeaveReason, MemberHistory};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_node::http::model::{
-    ApiErrorKind, Event, HistoryEntryKind, LeaveReason, MemberHistory,
-};
 use hivemind_test_support::cluster::{Cluster, loopback, name};
 use hivemind_test_support::http::{ADMIN, HttpResponse, get, get_until, send_request};
 use hivemind_test_support::wait::within;

@@ -1,6 +1,6 @@
 //! Tests of the metrics for Prometheus.
 
-use hivemind_node::http::model::Status;
+use hivemind_api::model::Status;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::get;
 use hivemind_test_support::wait::within;

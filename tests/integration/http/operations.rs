@@ -2,15 +2,15 @@
 
 use std::net::SocketAddr;
 
+use hivemind_api::model::{
+    ApiErrorKind, Config, ConfigDetail, Configs, EventPage, ListedInstance, Member, MemberState,
+    Members, Neighborhoods, NewCredential, NewToken, Phase, Readiness, SectionContent, Services,
+    Status, Voters, VotingStatus,
+};
 use hivemind_core::view::View;
 use hivemind_core::wire::codec;
 use hivemind_node::NodeName;
 use hivemind_node::http::document;
-use hivemind_node::http::model::{
-    ApiErrorKind, Config, ConfigDetail, Configs, EventPage, ListedInstance, Member, MemberState,
-    Members, Neighborhoods, NewCredential, NewToken, Phase, Readiness, SectionContent,
-    ServiceStatus, Services, Status, Voters, VotingStatus,
-};
 use hivemind_node::runs::{RunSpec, SigningKey};
 use hivemind_test_support::cluster::{Cluster, authority, builder, loopback};
 use hivemind_test_support::http::{JSON, get, get_until, send_request};
@@ -548,7 +548,7 @@ async fn the_api_returns_the_state_of_the_cluster() {
     .await;
     let detail: ConfigDetail = get(at, "/api/v1/configs/web1").await.json();
     assert_eq!(detail.config.host, "web1");
-    let addresses = vec!["10.0.0.1".parse().unwrap()];
+    let addresses: Vec<std::net::IpAddr> = vec!["10.0.0.1".parse().unwrap()];
     let section = |kind: &str, json| SectionContent {
         kind: kind.to_owned(),
         json: Some(json),

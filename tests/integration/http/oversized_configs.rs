@@ -2,8 +2,8 @@
 
 use std::net::Ipv4Addr;
 
+use hivemind_api::model::Services;
 use hivemind_core::wire::host_config::Section;
-use hivemind_node::http::model::Services;
 use hivemind_sections::limits::{MAX_ADDRESSES, MAX_SERVICES};
 use hivemind_sections::{HostSection, Section as _, Service, ServiceSection};
 use hivemind_test_support::cluster::{Cluster, loopback};

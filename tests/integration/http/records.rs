@@ -1,11 +1,11 @@
 //! Tests of key-value data, streams and consumers.
 
-use hivemind_node::client::{ReadStart, Revision, StreamName, SubjectFilter};
-use hivemind_node::http::HttpListener;
-use hivemind_node::http::model::{
+use hivemind_api::model::{
     ApiErrorBody, ApiErrorKind, ConsumerDetail, Fetched, Gap, KeyPage, Record, RecordPage, Stream,
     Streams, SyncCompleted, Written,
 };
+use hivemind_node::client::{ReadStart, Revision, StreamName, SubjectFilter};
+use hivemind_node::http::HttpListener;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{
     EventStream, HttpResponse, JSON, StreamEvent, get, get_until, send_request,

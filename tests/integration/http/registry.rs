@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_api::model::{ApiErrorKind, Application, KeyPage, Lease, RegisteredHost, Written};
 use hivemind_node::Timing;
-use hivemind_node::http::model::{
-    ApiErrorKind, Application, KeyPage, Lease, RegisteredHost, Written,
-};
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{HttpResponse, get, get_until, send_raw, send_request};

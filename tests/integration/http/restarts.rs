@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use hivemind_api::model::{Event, EventPage, HistoryEntryKind, MemberHistory};
 use hivemind_basic_roles::observer::Observer;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_node::http::model::{Event, EventPage, HistoryEntryKind, MemberHistory};
 use hivemind_node::http::{HttpListener, HttpServer};
 use hivemind_node::{Node, NodeBuilder};
 use hivemind_pki::CertificateAuthority;

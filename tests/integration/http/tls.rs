@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_api::model::ApiErrorKind;
 use hivemind_node::Node;
-use hivemind_node::http::model::ApiErrorKind;
 use hivemind_node::http::{Anonymous, HttpLimits, HttpListener, HttpServer, HttpSettings};
 use hivemind_pki::{CERTIFICATE_LIFETIME, CertificateAuthority};
 use hivemind_test_support::cluster::{

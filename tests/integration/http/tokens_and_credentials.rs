@@ -1,11 +1,11 @@
 //! Tests of join tokens, credentials and the Unix socket.
 
-use hivemind_core::view::View;
-use hivemind_node::http::HttpListener;
-use hivemind_node::http::model::{
+use hivemind_api::model::{
     ActionOutcome, ApiErrorKind, Credentials, DryRunResult, NewCredential, NewToken, RevokeResult,
     Right, Status, Tokens,
 };
+use hivemind_core::view::View;
+use hivemind_node::http::HttpListener;
 use hivemind_runtime::enroll::JoinToken;
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{ADMIN, HttpResponse, JSON, request_text, send_request};
@@ -293,10 +293,10 @@ async fn a_credential_works_until_it_is_revoked() {
         .json::<Credentials>()
         .credentials
         .into_iter()
-        .find(|credential| credential.id == created.id)
+        .find(|credential| credential.credential.id == created.id)
         .unwrap();
     assert_eq!(
-        (found.label.as_str(), found.right),
+        (found.credential.label.as_str(), found.credential.right),
         ("ci", Some(Right::Admin))
     );
 

@@ -1,13 +1,13 @@
 //! Tests of adding and removing voters, and of leadership transfers.
 
+use hivemind_api::model::{
+    ActionOutcome, ActionResult, ApiErrorKind, LeaderTransferResult, VoterOverride, Voters,
+    VotingStatus as ApiVotingStatus,
+};
 use hivemind_core::view::View;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_node::NodeStatus;
 use hivemind_node::http::HttpListener;
-use hivemind_node::http::model::{
-    ActionOutcome, ActionResult, ApiErrorKind, LeaderTransferResult, VoterOverride, Voters,
-    VotingStatus as ApiVotingStatus,
-};
 use hivemind_test_support::cluster::{Cluster, loopback, name};
 use hivemind_test_support::http::{ADMIN, HttpResponse, get, get_until, send_request};
 use hivemind_test_support::wait::within;

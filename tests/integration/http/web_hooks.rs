@@ -1,10 +1,8 @@
 //! Tests of webhooks with real receivers.
 
+use hivemind_api::model::ApiErrorKind;
 use hivemind_client::internal::{Requests as _, requests};
-use hivemind_node::client::{
-    ClientError, ConsumerConfig, Refusal, StreamName,
-};
-use hivemind_node::http::model::ApiErrorKind;
+use hivemind_node::client::{ClientError, ConsumerConfig, Refusal, StreamName};
 use hivemind_node::http::{Anonymous, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{get, get_until, send_request};
@@ -99,8 +97,11 @@ async fn a_web_hook_gets_every_change_until_it_is_deleted() {
         ApiErrorKind::NotFound
     );
     let consumers = cluster.voter.handle().region("global");
-    let streams = consumers.read(requests::Streams {}, Default::default()).await.unwrap();
-let registry = streams
+    let streams = consumers
+        .read(requests::Streams {}, Default::default())
+        .await
+        .unwrap();
+    let registry = streams
         .iter()
         .find(|stream| stream.name == StreamName::new("registry").unwrap())
         .unwrap();
@@ -128,7 +129,7 @@ async fn the_first_attempt_does_not_wait_for_a_write_to_the_consumer() {
     assert_eq!(receiver.next().await.revision(), revision);
     // The attempt lasts until the receiver responds.
     let consumers = region.read(query, Default::default()).await.unwrap();
-assert_eq!(
+    assert_eq!(
         (consumers[0].pending, consumers[0].lag > 0),
         (0, true),
         "the change is not fetched yet"
@@ -508,10 +509,7 @@ async fn a_hook_above_the_limit_of_consumers_is_refused_and_leaves_nothing() {
     assert!(
         matches!(
             refused,
-            Err(ClientError::Refused(Refusal::TooMany {
-                limit: 10_000,
-                ..
-            }))
+            Err(ClientError::Refused(Refusal::TooMany { limit: 10_000, .. }))
         ),
         "{refused:?}"
     );

@@ -220,7 +220,9 @@ async fn a_session_holds_its_keys_until_it_is_dropped_or_ended() {
         assert_eq!(steps.commit().await.unwrap()[2].body, "3");
 
         site.http
-            .call::<serde_json::Value>(&hivemind_client::routes::session(second.id()).delete())
+            .call::<serde_json::Value>(
+                &hivemind_client::internal::routes::session(second.id()).delete(),
+            )
             .await
             .unwrap();
         assert!(

@@ -10,7 +10,7 @@ use hivemind_core::ids::{ClusterId, PublicKey, SectionKind, Seq};
 use hivemind_core::machine::{HaltReason, PublishError};
 use hivemind_core::role::{Apply, Role, RoleEvent, RoleRequests, RoleSpec};
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_core::wire::host_config::Section;
@@ -96,7 +96,7 @@ impl Role for FirstViewRole {
                 self.0
                     .send_replace(Some((view.condition.incomplete, view.hosts().count()))),
             ),
-            RoleEvent::Event(_) | RoleEvent::Outcome { .. } => {}
+            RoleEvent::Event(_) => {}
         }
     }
 }

@@ -148,11 +148,15 @@ async fn a_peer_older_than_0_1_5_is_told_to_upgrade_before_it_gets_a_hello() {
     let mut ordered = connection.open_uni().await.unwrap();
     ordered.write_all(&hello("v0-1-4")).await.unwrap();
 
-    let Err(quinn::ConnectionError::ApplicationClosed(close)) = connection.accept_uni().await else {
+    let Err(quinn::ConnectionError::ApplicationClosed(close)) = connection.accept_uni().await
+    else {
         panic!("the node sends its hello")
     };
     // The code and the reason make each release log "upgrade this node".
-    assert_eq!((close.error_code.into_inner(), &close.reason[..]), (6, &[2, 2][..]));
+    assert_eq!(
+        (close.error_code.into_inner(), &close.reason[..]),
+        (6, &[2, 2][..])
+    );
     victim.assert_still_serves().await;
 }
 
@@ -166,7 +170,7 @@ async fn malicious_member(victim: &Victim) -> (Endpoint, Connection, SendStream,
         .unwrap();
     let mut ordered = connection.open_uni().await.unwrap();
     ordered.write_all(&hello("v0-1-5")).await.unwrap();
-let mut theirs = connection.accept_uni().await.unwrap();
+    let mut theirs = connection.accept_uni().await.unwrap();
     theirs.read_exact(&mut [0; 12]).await.unwrap();
     (endpoint, connection, ordered, theirs)
 }

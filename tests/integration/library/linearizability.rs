@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hivemind_node::client::{
-    ClientError, Consistency, NewRecord, RegionClient, Refusal, Revision, StreamName, Subject,
+    ClientError, Consistency, NewRecord, Refusal, RegionClient, Revision, StreamName, Subject,
 };
 use hivemind_node::testing::TestCluster;
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};

@@ -5,20 +5,20 @@ use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use hivemind_client::internal::{ApiNode, DatedReply, Link, Operation, Query, Reply};
-use hivemind_client::{Answered, BoxFuture, Changed, NodeAccess, NodeSide as _};
+use hivemind_client::internal::{
+    ApiNode, BoxFuture, DatedReply, Link, NodeAccess, NodeSide as _, Operation, Query, Reply,
+    Requests as _, requests,
+};
 use hivemind_core::wire::access::{Label, PresentedSecret};
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
-use hivemind_node::Timing;
-use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
-    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, RegionClient, Refusal, Revision, Settlement, StreamConfig, StreamName,
-    Subject, SubjectFilter,
+    ClientError, Consistency, ConsumerConfig, NewRecord, ReadStart, Refusal, RegionClient,
+    Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_node::testing::{TestCluster, TestClusterOptions, Views};
-use hivemind_node::{NodeHandle, NodeId, RegionName};
+use hivemind_node::{NodeHandle, NodeId, RegionName, Timing};
 use hivemind_test_support::wait::within;
 
 fn name(text: &str) -> StreamName {
@@ -654,27 +654,43 @@ struct CountedTrips {
 }
 
 impl Link for CountedTrips {
-fn send_operation<'a>(&'a self, client: &'a RegionClient, operation: &'a Operation, retries_unknown: bool) -> BoxFuture<'a, Result<Reply, ClientError>> {
-self.trips.fetch_add(1, Relaxed);
-self.node.send_operation(client, operation, retries_unknown)
-}
+    fn send_operation<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        operation: &'a Operation,
+        retries_unknown: bool,
+    ) -> BoxFuture<'a, Result<Reply, ClientError>> {
+        self.trips.fetch_add(1, Relaxed);
+        self.node.send_operation(client, operation, retries_unknown)
+    }
 
-fn send_query<'a>(&'a self, client: &'a RegionClient, query: &'a Query, consistency: Consistency) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
-self.trips.fetch_add(1, Relaxed);
-self.node.send_query(client, query, consistency)
-}
+    fn send_query<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        query: &'a Query,
+        consistency: Consistency,
+    ) -> BoxFuture<'a, Result<DatedReply, ClientError>> {
+        self.trips.fetch_add(1, Relaxed);
+        self.node.send_query(client, query, consistency)
+    }
 }
 
 impl NodeAccess for CountedTrips {
-fn queue<'a>(&'a self, client: &'a RegionClient, stream: &'a StreamName, records: &'a [NewRecord], key: Option<&'a str>) -> BoxFuture<'a, Result<(), ClientError>> {
-NodeAccess::queue(&self.node, client, stream, records, key)
-}
+    fn queue<'a>(
+        &'a self,
+        client: &'a RegionClient,
+        stream: &'a StreamName,
+        records: &'a [NewRecord],
+        key: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), ClientError>> {
+        NodeAccess::queue(&self.node, client, stream, records, key)
+    }
 
-fn api_node(&self) -> &dyn ApiNode {
-&self.node
-}
+    fn api_node(&self) -> &dyn ApiNode {
+        &self.node
+    }
 
-fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
+    fn label_of(&self, secret: &PresentedSecret) -> Option<Arc<str>> {
         self.node.label_of(secret)
     }
 

@@ -6,11 +6,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
-use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature;
+use hivemind_core::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
 use hivemind_node::{
-    CommandContext, JoinTokenRequest, Node, NodeBuilder, Settings, StateMachine, StateMachineError,
+    CommandContext, JoinTokenRequest, Node, NodeBuilder, StateMachine, StateMachineError,
 };
 use hivemind_test_support::host::free_port;
 use hivemind_test_support::wait::within;
@@ -342,40 +340,6 @@ async fn a_new_state_machine_has_the_version_of_its_program_and_an_older_one_lea
         until_count(&node, 5).await;
         node.stop().await;
     }
-}
-
-#[tokio::test]
-async fn the_version_waits_for_the_feature() {
-    let hosts = Hosts::new();
-    let mut settings = Settings::default();
-    settings
-        .features
-        .retain(|name| name.as_str() != feature::V0_1_3);
-    let node = start::<Second>(hosts.builder(0).settings(settings)).await;
-    assert_eq!(change(&node, -1).await.count, -1);
-    assert!(matches!(
-        node.replicated::<Second>().propose(&noted()).await,
-        Err(StateMachineError::Refused(_))
-    ));
-
-    let node = hosts.restart::<Second>(0, node).await;
-    let feature = Settings::default()
-        .features
-        .into_iter()
-        .find(|name| name.as_str() == feature::V0_1_3)
-        .unwrap();
-    until("the feature", async || {
-        let _refused_until_supported = node
-            .propose_operation(ControlOperation::EnableFeature {
-                feature: feature.clone(),
-            })
-            .await;
-        node.view()
-            .is_some_and(|view| view.cluster_state.has_feature(feature::V0_1_3))
-    })
-    .await;
-    until_version(&node, 2, &[]).await;
-    assert_eq!(change(&node, -1).await.count, -1);
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! Tests roles that the user adds to the first voter.
 
-use hivemind_node::http::model::Status;
+use hivemind_api::model::Status;
 use hivemind_test_support::blocking_http::until;
 use hivemind_test_support::lite::{Hosts, Lite};
 

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_api::model::FailedHosts;
-use hivemind_node::http::model::{MemberState, Members, Problems, Services, Status};
+use hivemind_api::model::{FailedHosts, MemberState, Members, Problems, Services, Status};
 use hivemind_test_support::blocking_http::{get, until};
 use hivemind_test_support::lite::{Hosts, Lite};
 use hivemind_test_support::wait;

@@ -4,8 +4,8 @@ use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::path::Path;
 
-use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{AdmittedHost, Status, Tokens};
+use hivemind_api::model::{AdmittedHost, Status, Tokens};
+use hivemind_daemon::ExitStatus;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::TIMEOUT;
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! The registry on a ship: what it caches, and what its applications announce without the voters.
 
-use hivemind_node::http::model::Status;
+use hivemind_api::model::Status;
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port, instance, send, try_send};
 use hivemind_test_support::process::Process;

@@ -1,6 +1,6 @@
 //! `hivemind ca`: rotation of the cluster's certificate authority (CA).
 
-use hivemind_node::http::model::{CaStatus, Status};
+use hivemind_api::model::{CaStatus, Status};
 use hivemind_test_support::host::{Host, free_port};
 use serde_json::Value;
 

@@ -3,8 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use hivemind_api::model::{Region, Voters};
-use hivemind_node::http::model::{Problems, Status, VotingStatus};
+use hivemind_api::model::{Problems, Region, Status, Voters, VotingStatus};
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
 

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use hivemind_node::daemon::ExitStatus;
+use hivemind_daemon::ExitStatus;
 use hivemind_runtime::RecoveryStatement;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::time_limit::TimedCommand as _;

@@ -5,7 +5,7 @@ use std::fs;
 
 use clap::{Command, CommandFactory as _};
 use hivemind_api::model::{Region, Status};
-use hivemind_node::cli::Cli;
+use hivemind_cli::Cli;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::until;
 use serde_json::Value;

@@ -7,7 +7,7 @@ use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use serde_json::Value;
 
-use hivemind_node::http::model::Status;
+use hivemind_api::model::Status;
 
 /// The results of all checks, as pairs of check and status.
 fn check_results(output: &CommandOutput) -> Vec<(String, String)> {

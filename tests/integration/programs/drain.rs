@@ -1,6 +1,6 @@
 //! Services of hosts that an operator drains, or that stop.
 
-use hivemind_node::http::model::{LoggedEvent, Members, Status};
+use hivemind_api::model::{LoggedEvent, Members, Status};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;

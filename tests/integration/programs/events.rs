@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{ChildStderr, ChildStdout, Command, Stdio};
 
-use hivemind_node::http::model::{Event, LoggedEvent};
+use hivemind_api::model::{Event, LoggedEvent};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::{PipeLines, Process};
 use hivemind_test_support::time_limit::TimedChild as _;

@@ -1,6 +1,6 @@
 //! `hivemind init` and `hivemind join` with a settings file that exists, for example from Ansible.
 
-use hivemind_node::http::model::{Member, Members};
+use hivemind_api::model::{Member, Members};
 use hivemind_test_support::host::{Host, free_port};
 
 fn member(host: &Host, name: &str) -> Member {

@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use hivemind_node::http::model::Members;
+use hivemind_api::model::Members;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::until;

@@ -3,9 +3,9 @@
 
 use std::fs;
 
+use hivemind_api::model::{Voters, VotingStatus};
+use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_node::Node;
-use hivemind_node::http::model::{Voters, VotingStatus};
-use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
 use hivemind_test_support::wait::{TIMEOUT, until};

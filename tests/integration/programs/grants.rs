@@ -1,6 +1,6 @@
 //! Grants on records: refusals name the missing one, and the command that gives it.
 
-use hivemind_node::http::model::{Credentials, GrantsSetting, Members, Record, Streams};
+use hivemind_api::model::{Credentials, GrantsSetting, Members, Record, Streams};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::time_limit::TimedCommand as _;
@@ -200,10 +200,10 @@ fn the_command_in_a_refusal_gives_a_credential_the_missing_grant() {
     let ci = listed
         .credentials
         .iter()
-        .find(|credential| credential.label == "ci")
+        .find(|credential| credential.credential.label == "ci")
         .unwrap();
     assert_eq!(
-        (ci.right, ci.grants.as_slice()),
+        (ci.credential.right, ci.credential.grants.as_slice()),
         (
             None,
             ["read */*", "write global/kv", "write global/orders"]

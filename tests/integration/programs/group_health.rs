@@ -3,8 +3,7 @@
 
 use std::fs;
 
-use hivemind_api::model::{Region, Regions, VoterCopyState, VoterGroup};
-use hivemind_node::http::model::Problems;
+use hivemind_api::model::{Problems, Region, Regions, VoterCopyState, VoterGroup};
 use hivemind_test_support::content::Content;
 use hivemind_test_support::for_each_content;
 use hivemind_test_support::host::{Host, send};

@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::net::TcpListener;
 
-use hivemind_node::http::model::{Problems, ServiceStatus, Services};
+use hivemind_api::model::{Problems, ServiceStatus, Services};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;

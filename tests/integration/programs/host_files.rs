@@ -1,6 +1,6 @@
 //! A daemon publishes its directory of host files, and follows changes.
 
-use hivemind_node::http::model::Services;
+use hivemind_api::model::Services;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::Process;
 

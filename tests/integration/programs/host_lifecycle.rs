@@ -1,6 +1,6 @@
 //! What the manual says about hosts that were re-installed, renamed or moved.
 
-use hivemind_node::http::model::Members;
+use hivemind_api::model::Members;
 use hivemind_test_support::host::{Host, free_port};
 
 fn names(voter: &Host) -> Vec<String> {

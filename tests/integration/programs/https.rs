@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use hivemind_node::http::model::{Members, Status};
+use hivemind_api::model::{Members, Status};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::time_limit::TimedCommand as _;

@@ -3,7 +3,7 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::Stdio;
 
-use hivemind_node::http::model::{Token, Tokens};
+use hivemind_api::model::{Token, Tokens};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::time_limit::TimedChild as _;
 

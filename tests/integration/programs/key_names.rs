@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
 use std::process::Stdio;
 
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::http::send_request;

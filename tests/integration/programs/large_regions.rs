@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::PathBuf;
 
-use hivemind_node::http::model::{Status, VotingStatus};
+use hivemind_api::model::{Status, VotingStatus};
 use hivemind_test_support::host::{Host, add_second_voter, try_send};
 use hivemind_test_support::wait::until;
 

@@ -2,15 +2,15 @@
 //! changed".
 
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fs, thread};
 
 use clap::CommandFactory as _;
 use hivemind_api::model::{ApiErrorKind, LOST_RECORDS};
+use hivemind_cli::Cli;
 use hivemind_client::{ClientError, HttpClient, HttpSettings, NewRecord, StreamName, Subject};
-use hivemind_node::cli::Cli;
+use hivemind_node::client::RegionClient;
 use hivemind_test_support::host::Host;
 use serde_json::Value;
 
@@ -257,4 +257,3 @@ async fn check_http_client(host: &Host) {
         Err(ClientError::OutcomeUnknown)
     );
 }
-

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::thread;
 
-use hivemind_node::http::model::{Services, Status};
+use hivemind_api::model::{Services, Status};
 use hivemind_test_support::host::{Host, free_port};
 use seccompiler::{apply_filter, compile_from_json};
 

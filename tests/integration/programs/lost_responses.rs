@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Stdio};
 use std::thread;
 
-use hivemind_node::http::model::{Credentials, Status};
+use hivemind_api::model::{Credentials, Status};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, add_second_voter};
 use hivemind_test_support::process::Process;
@@ -265,7 +265,7 @@ fn a_daemon_that_is_killed_while_a_command_waits_leaves_the_result_unknown() {
         credentials
             .credentials
             .iter()
-            .filter(|credential| credential.label == label)
+            .filter(|credential| credential.credential.label == label)
             .count()
     };
     assert_eq!((count("before"), count("after")), (1, 1), "{credentials:?}");

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use hivemind_client::{ClientError, Consistency, HttpClient, HttpSettings, ReadKey, SharedReads};
+use hivemind_client::internal::{ReadKey, SharedReads};
+use hivemind_client::{ClientError, Consistency, HttpClient, HttpSettings};
 use hivemind_test_support::blocking_http;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait::{TIMEOUT, until, within};

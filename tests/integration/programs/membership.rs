@@ -1,9 +1,9 @@
 //! Joining, restarting, leaving and eviction of a host.
 
-use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{
+use hivemind_api::model::{
     Configs, MemberState, Members, Services, Status, Tokens, Voters, VotingStatus,
 };
+use hivemind_daemon::ExitStatus;
 use hivemind_test_support::host::Host;
 
 /// The exit status of a daemon whose host is not a member.

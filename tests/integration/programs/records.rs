@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::TcpStream;
 use std::process::{ChildStdout, Stdio};
 
-use hivemind_node::http::model::{ConsumerDetail, KeyPage, Record, Status};
+use hivemind_api::model::{ConsumerDetail, KeyPage, Record, Status};
 use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::process::{PipeLines, Process};
 use hivemind_test_support::time_limit::{TimedChild as _, TimedCommand as _};

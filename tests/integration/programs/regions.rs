@@ -2,7 +2,7 @@
 
 use std::net::UdpSocket;
 
-use hivemind_node::http::model::{Members, PermissionsResult, Region, Regions};
+use hivemind_api::model::{Members, PermissionsResult, Region, Regions};
 use hivemind_test_support::host::Host;
 use serde_json::Value;
 

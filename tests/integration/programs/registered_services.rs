@@ -1,6 +1,6 @@
 //! Services that applications register over HTTP, as clients of the cluster find them.
 
-use hivemind_node::http::model::{ListedInstance, Problems, Services};
+use hivemind_api::model::{ListedInstance, Problems, Services};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::process::Process;

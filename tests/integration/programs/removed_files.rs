@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::net::UnixDatagram;
 
-use hivemind_node::http::model::Problems;
+use hivemind_api::model::Problems;
 use hivemind_test_support::blocking_http;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;

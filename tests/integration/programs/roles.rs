@@ -1,6 +1,6 @@
 //! Roles of the daemon: the settings, dependencies and effects that their descriptors declare.
 
-use hivemind_node::http::model::{ConfigDetail, Members, Services, Status};
+use hivemind_api::model::{ConfigDetail, Members, Services, Status};
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::{dns, wait};
 

@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_api::model::{
-    ApiErrorBody, Fetched, Losses, RecordPage, Region, RegionDetail, Salvaged, VoterCopyState,
+    ApiErrorBody, Fetched, Losses, RecordPage, RegionDetail, Salvaged, VoterCopyState,
 };
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port, send, try_send};

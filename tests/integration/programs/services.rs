@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use hivemind_node::http::model::{ListedInstance, Problems, ServiceStatus, Services};
+use hivemind_api::model::{ListedInstance, Problems, ServiceStatus, Services};
 use hivemind_test_support::dns::addresses;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;

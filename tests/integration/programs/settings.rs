@@ -3,7 +3,7 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use hivemind_node::settings_file::{NodeSettings, settings_template};
+use hivemind_daemon::settings_file::{NodeSettings, settings_template};
 use hivemind_test_support::blocking_http::get;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::wait;

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use clap::CommandFactory as _;
-use hivemind_node::cli::Cli;
+use hivemind_cli::Cli;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::time_limit::TimedChild as _;
 use hivemind_test_support::wait::until;

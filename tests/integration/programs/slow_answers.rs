@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_client::{ApiRequest, Endpoint, ExchangeError, Limits, ServerAddress};
+use hivemind_client::internal::{ApiRequest, Endpoint, ExchangeError, Limits, ServerAddress};
 use hivemind_test_support::wait::{TIMEOUT, within};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

@@ -1,6 +1,6 @@
 //! `hivemind voters` and `hivemind leader`.
 
-use hivemind_node::http::model::{ActionResult, Event, LoggedEvent, Status, Voters, VotingStatus};
+use hivemind_api::model::{ActionResult, Event, LoggedEvent, Status, Voters, VotingStatus};
 use hivemind_test_support::host::{Host, add_second_voter};
 use hivemind_test_support::wait::until;
 

@@ -3,7 +3,7 @@
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt};
 use std::process::{ChildStderr, ChildStdout};
 
-use hivemind_node::http::model::ListedInstance;
+use hivemind_api::model::ListedInstance;
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::process::{PipeLines, Process};

@@ -11,10 +11,10 @@ use hivemind_core::frame::{Channel, Header};
 use hivemind_core::ids::{NodeId, Seq};
 use hivemind_core::keys::Keys;
 use hivemind_core::message::{ConfigsMessage, EventBatch, EventsMessage};
-use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::event::{Checkpoint, Event, LeaveReason, LogEvent};
 use hivemind_core::wire::host_config::{HeldConfig, SignedConfig};
+use hivemind_core::{NodeFrame, NodeMessage};
 
 use crate::sim_keys::SimKeys;
 
@@ -89,8 +89,13 @@ impl ByzantineMember {
 
     /// Returns an earlier frame with events or configs to send again, and keeps this one for later.
     fn replay(&mut self, channel: Channel, frame: &NodeFrame) -> Option<Bytes> {
-        if !matches!(frame.message, NodeMessage::Events(_) | NodeMessage::Configs(_)) { return None; }
-let candidates: Vec<Bytes> = self
+        if !matches!(
+            frame.message,
+            NodeMessage::Events(_) | NodeMessage::Configs(_)
+        ) {
+            return None;
+        }
+        let candidates: Vec<Bytes> = self
             .sent
             .iter()
             .filter(|(sent_on, _)| *sent_on == channel)
@@ -106,11 +111,16 @@ let candidates: Vec<Bytes> = self
         self.rng.sample(&candidates, 1).pop()
     }
 
-    fn alter_message(&mut self, keys: &SimKeys, header: &Header, message: &mut NodeMessage) -> bool {
+    fn alter_message(
+        &mut self,
+        keys: &SimKeys,
+        header: &Header,
+        message: &mut NodeMessage,
+    ) -> bool {
         match message {
-            NodeMessage::Events(EventsMessage::Push(batch) | EventsMessage::PullResponse(batch)) => {
-                self.alter_events(keys, header, batch)
-            }
+            NodeMessage::Events(
+                EventsMessage::Push(batch) | EventsMessage::PullResponse(batch),
+            ) => self.alter_events(keys, header, batch),
             NodeMessage::Configs(ConfigsMessage::Offer { entry, root: _ }) => {
                 self.forge_config(keys, header.from, entry)
             }
@@ -346,7 +356,8 @@ mod tests {
                 let message = NodeFrame::decode(&bytes, Channel::Bulk)
                     .expect("a forged frame is well formed")
                     .message;
-                let NodeMessage::Configs(ConfigsMessage::Offer { entry: held, .. }) = message else {
+                let NodeMessage::Configs(ConfigsMessage::Offer { entry: held, .. }) = message
+                else {
                     panic!("another kind")
                 };
                 assert_eq!(

@@ -14,7 +14,7 @@ use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 use hivemind_core::wire::host_config::Section;
-use hivemind_records::internal::{self, Refusal, released};
+use hivemind_records::Refusal;
 use hivemind_sections::PortProbes;
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
@@ -298,7 +298,7 @@ impl SimCluster {
         &mut self,
         name: &str,
         request: &RegionRequest,
-    ) -> Result<Result<internal::Reply, Refusal>, SimClusterError> {
+    ) -> Result<Result<hivemind_records::Reply, Refusal>, SimClusterError> {
         let slot = self.slot(name)?;
         let id = self.world.send_region_request(slot, request.clone())?;
         let reply = self.reply(slot, id)?;
@@ -308,8 +308,6 @@ impl SimCluster {
             RegionReply::Failed | RegionReply::Unknown => Err(self.unexpected_reply(slot, reply)),
         }
     }
-
-
 
     /// Lets time pass until `is_met` returns true for the views of all running nodes. `condition`
     /// describes it for errors.

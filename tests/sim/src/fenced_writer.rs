@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject};
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{Fence, Operation, Reply};
-use hivemind_records::later::{Step, Transaction, Value};
+use hivemind_records::{Fence, Operation, Reply, Step, Transaction, Value};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::lease_candidates::{KEY, LeaseCandidates};

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_core::ids::RequestId;
-use hivemind_core::internal::with_required_version;
 use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
+use hivemind_core::with_required_version;
 
 use crate::checkers::{Invariant, JournalChecker, ProgramChecker, Violation};
 use crate::network::Slot;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, NewRecord, Revision, StreamName, Subject};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Operation, Refusal, Reply, Written};
+use hivemind_records::{Operation, Refusal, Reply, Written};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;

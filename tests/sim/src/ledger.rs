@@ -12,8 +12,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Operation, Query};
-use hivemind_records::later::{Session, SessionCommand, SessionId};
+use hivemind_records::{Operation, Query, Session, SessionCommand, SessionId};
 
 use crate::checkers::{RegionRequest, Violation};
 use crate::network::Slot;

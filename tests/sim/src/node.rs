@@ -10,7 +10,7 @@ use hivemind_core::frame::Header;
 use hivemind_core::ids::{GroupId, NodeId, NodeName, PublicKey};
 use hivemind_core::keys::Keys;
 use hivemind_core::machine::{ClusterBootstrap, HaltReason, Machine, StartError, Startup};
-use hivemind_core::regions::Region;
+use hivemind_core::regions::{RegionState, global_group};
 use hivemind_core::role::InstalledRole;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::RecoveredRaftLog;
@@ -61,8 +61,8 @@ pub struct SimNode {
     pub kind: NodeKind,
     /// The application that embeds the node. `None` for a daemon.
     pub program: Option<Program>,
-    /// A feature that its processes lack, because they run an earlier version.
-    pub missing_feature: Option<&'static str>,
+    /// The features that its processes lack, because they run an earlier version.
+    pub missing_features: &'static [&'static str],
     /// Key pair of the node.
     pub keys: Arc<SimKeys>,
     /// Address on which it listens for peers.
@@ -183,7 +183,11 @@ impl SharedStartup {
     }
 
     /// See [`World::observed_region`](crate::world::World::observed_region).
-    pub(crate) fn observe<'a>(&self, region: &'a Region, disk: &SimDisk) -> Cow<'a, Region> {
+    pub(crate) fn observe<'a>(
+        &self,
+        region: &'a RegionState,
+        disk: &SimDisk,
+    ) -> Cow<'a, RegionState> {
         if self.has_file_faults && disk.files.has_faults() {
             Cow::Owned(opened_on(region, disk.files.copy_without_faults()))
         } else {
@@ -206,7 +210,7 @@ impl SimNode {
             name,
             kind,
             program: None,
-            missing_feature: None,
+            missing_features: &[],
             keys: Arc::new(SimKeys::new(seed, u64::from(slot.0))),
             address: peer_address(slot),
             is_behind_nat: false,
@@ -259,7 +263,7 @@ impl SimNode {
         let mut settings = shared.settings.clone();
         settings
             .features
-            .retain(|name| Some(name.as_str()) != self.missing_feature);
+            .retain(|name| !self.missing_features.contains(&name.as_str()));
         settings.set_location(
             self.site
                 .clone()
@@ -305,7 +309,7 @@ impl SimNode {
             roles: self.roles(),
             groups: shared
                 .has_region
-                .then(Region::global)
+                .then(global_group)
                 .into_iter()
                 .chain(self.program.map(Program::installation))
                 .collect(),
@@ -327,7 +331,7 @@ impl SimNode {
             seed: shared.seed ^ (u64::from(self.slot.0) << 32) ^ u64::from(self.boot_count),
         };
         let mut machine = Machine::new(startup, self.clock.read(now))?;
-        hivemind_core::internal::set_used_parts(
+        hivemind_core::set_used_parts(
             &mut machine,
             used_part,
             self.remote_services.labels().cloned(),

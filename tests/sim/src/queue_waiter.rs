@@ -3,8 +3,7 @@
 
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine::Reply;
-use hivemind_core::wire::feature::V0_1_3;
-use hivemind_records::internal::{Query, Ticket, Turn, Wanted, wire};
+use hivemind_records::{Query, Ticket, Turn, Wanted, wire};
 
 use crate::checkers::Violation;
 use crate::network::Slot;
@@ -57,12 +56,6 @@ impl QueueWaiter {
                 return Ok(false);
             }
             self.ticket = Some(turn.ticket);
-        }
-        if !world
-            .cluster_state()
-            .is_some_and(|state| state.has_feature(V0_1_3))
-        {
-            return Ok(false);
         }
         self.pending = world.send_unchecked_query(self.slot, &self.query())?;
         Ok(self.pending.is_some())

@@ -12,7 +12,7 @@ use hivemind_core::regions::{
 };
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Fetched, Operation, Query, Refusal, Reply, Wanted, Written};
+use hivemind_records::{Fetched, Operation, Query, Refusal, Reply, Wanted, Written};
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::network::Slot;

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName};
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{Operation, Reply, wire};
-use hivemind_records::later::{Condition, Outcome, RequestKey, Sender, Step, Transaction, Value};
+use hivemind_records::{
+    Condition, Operation, Outcome, Reply, RequestKey, Sender, Step, Transaction, Value, wire,
+};
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;

@@ -167,7 +167,7 @@ impl Role for PublisherRole {
             RoleEvent::Member if !self.sections.is_empty() => {
                 requests.publish(self.sections.iter().cloned())
             }
-            RoleEvent::Member | RoleEvent::Event(_) | RoleEvent::Outcome { .. } => {}
+            RoleEvent::Member | RoleEvent::Event(_) => {}
         }
     }
 }

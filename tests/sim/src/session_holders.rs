@@ -9,9 +9,9 @@ use std::time::Duration;
 use hivemind_core::regions::{DEFAULT_TABLE, HeldLease, Revision, StreamName};
 use hivemind_core::rng::Rng;
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Operation, Reply};
-use hivemind_records::later::{
-    Failure, MemberTie, Session, SessionCommand, SessionId, Step, Transaction, Value,
+use hivemind_records::{
+    Failure, MemberTie, Operation, Reply, Session, SessionCommand, SessionId, Step, Transaction,
+    Value,
 };
 
 use crate::checkers::{Invariant, RegionReply, RegionRequest, Violation};

@@ -279,11 +279,14 @@ impl Traffic {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::frame::{LeaderHeartbeat};
+    use hivemind_core::frame::LeaderHeartbeat;
     use hivemind_core::ids::{BootNonce, ClusterId, Digest256, Epoch, Index, NodeId, ProposalId};
-    use hivemind_core::message::{AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, MembershipMessage, ProblemsMessage, ResumeResponse, SnapshotChunkRequest};
-use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
+    use hivemind_core::message::{
+        AdmissionMessage, ConfigsMessage, EventsMessage, GroupMessage, MembershipMessage,
+        ProblemsMessage, ResumeResponse, SnapshotChunkRequest,
+    };
     use hivemind_core::regions::GLOBAL;
+    use hivemind_core::{ControlGroupMessage, NodeFrame, NodeMessage};
 
     use super::*;
 
@@ -372,9 +375,9 @@ use hivemind_core::{NodeFrame, ControlGroupMessage, NodeMessage};
             offset: 0,
         };
         assert_eq!(
-            kind_of(NodeMessage::Control(ControlGroupMessage::SnapshotChunkRequest(
-                request
-            ))),
+            kind_of(NodeMessage::Control(
+                ControlGroupMessage::SnapshotChunkRequest(request)
+            )),
             "control/snapshot-chunk-request"
         );
     }

@@ -8,8 +8,7 @@ use hivemind_core::machine::Reply;
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, Revision, StreamConfig, StreamName, Subject,
 };
-use hivemind_core::wire::feature::V0_1_3;
-use hivemind_records::internal::{self, Operation, Query, Ticket, Turn, Wanted, wire};
+use hivemind_records::{Operation, Query, Ticket, Turn, Wanted, wire};
 use hivemind_sim::checkers::{RegionReply, RegionRequest};
 use hivemind_sim::cluster::SimCluster;
 use hivemind_sim::network::Slot;
@@ -76,19 +75,14 @@ impl Scene {
     fn new(count: usize, lifetime_ms: Option<u64>) -> Self {
         let mut cluster = healthy_cluster(62);
         let is_ready = |cluster: &SimCluster| {
-            let has_voters = cluster
+            cluster
                 .world()
                 .region_voters()
-                .is_some_and(|(voters, _)| voters.len() == 3);
-            has_voters
-                && cluster
-                    .views()
-                    .values()
-                    .all(|view| view.cluster_state.has_feature(V0_1_3))
+                .is_some_and(|(voters, _)| voters.len() == 3)
         };
         cluster
-            .wait("the region has lines", TIMEOUT, is_ready)
-            .expect("all nodes support them");
+            .wait("the region has three voters", TIMEOUT, is_ready)
+            .expect("they start");
         let create = Operation::ConfigureStream {
             stream: table(),
             config: StreamConfig::table(),
@@ -100,7 +94,7 @@ impl Scene {
             .expect("the table exists now");
         assert!(matches!(
             cluster.use_region("web1", &take(0, lifetime_ms)),
-            Ok(Ok(internal::Reply::Written(_)))
+            Ok(Ok(hivemind_records::Reply::Written(_)))
         ));
 
         let mut scene = Scene {
@@ -132,7 +126,7 @@ impl Scene {
         assert!(matches!(
             self.cluster
                 .use_region("web1", &write(NewRecord::deletion(key()))),
-            Ok(Ok(internal::Reply::Written(_)))
+            Ok(Ok(hivemind_records::Reply::Written(_)))
         ));
     }
 
@@ -314,7 +308,7 @@ fn a_program_that_ignores_the_line_gets_a_free_lock_and_costs_no_waiter_its_plac
         scene
             .cluster
             .use_region("web1", &take(usize::MAX, Some(1_000))),
-        Ok(Ok(internal::Reply::Written(_)))
+        Ok(Ok(hivemind_records::Reply::Written(_)))
     ));
     scene.finish();
     assert_eq!(scene.turns, [0, 1, 2]);

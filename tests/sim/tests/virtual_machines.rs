@@ -10,7 +10,7 @@ use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, Revision, StreamN
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_records::internal::Operation;
+use hivemind_records::Operation;
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::fault_profile::FaultProfile;
 use hivemind_sim::network::Slot;

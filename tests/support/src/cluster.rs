@@ -15,7 +15,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::{
     AdmissionPolicy, Credential, CredentialId, Label, NodePermissions, Right,
 };
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::feature::FeatureName;

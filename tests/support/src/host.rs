@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 
-use hivemind_node::http::model::{Voters, VotingStatus};
+use hivemind_api::model::{Voters, VotingStatus};
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
 

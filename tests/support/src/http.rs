@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use hivemind_node::http::model::{ApiErrorBody, ApiErrorKind};
+use hivemind_api::model::{ApiErrorBody, ApiErrorKind};
 use serde::de::DeserializeOwned;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;

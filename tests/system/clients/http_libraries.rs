@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use hivemind_node::http::model::{ServiceStatus, Services};
+use hivemind_api::model::{ServiceStatus, Services};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, free_port};
 use hivemind_test_support::process::Process;

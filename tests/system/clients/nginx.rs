@@ -4,9 +4,9 @@ use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::Path;
 
+use hivemind_api::model::{Problems, Services};
+use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_nginx::PrivateNginx;
-use hivemind_node::http::model::{Problems, Services};
-use hivemind_node::settings_file::NodeSettings;
 use hivemind_test_support::host::{Host, free_port, instance, send};
 use hivemind_test_support::wait;
 use hivemind_test_support::wait::TIMEOUT;

@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
+use hivemind_api::model::KeyPage;
 use hivemind_node::Node;
-use hivemind_node::http::model::KeyPage;
 use hivemind_node::http::{Anonymous, HttpListener, HttpSettings};
 use hivemind_test_support::cluster::{Cluster, loopback};
 use hivemind_test_support::http::{get, send_request};

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use hivemind_node::http::model::{Members, Status};
+use hivemind_api::model::{Members, Status};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::wait::until;

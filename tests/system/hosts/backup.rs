@@ -2,9 +2,8 @@
 
 use std::fs;
 
-use hivemind_api::model::RegionCopies;
-use hivemind_node::daemon::ExitStatus;
-use hivemind_node::http::model::{Member, MemberState, Members, Region, Status};
+use hivemind_api::model::{Member, MemberState, Members, Region, RegionCopies, Status};
+use hivemind_daemon::ExitStatus;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::Family;
 use hivemind_test_support::wait::until;
@@ -231,7 +230,7 @@ fn a_region_continues_after_a_restore_with_a_voter_that_the_backup_does_not_know
     backed_up
         .new_machine
         .poll(&["region", "copies"], |found: &RegionCopies| {
-            found.copies.iter().all(|copy| !copy.set_aside)
+            found.copies.iter().all(|copy| !copy.copy.set_aside)
         });
 }
 
@@ -281,17 +280,17 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
             found
                 .copies
                 .iter()
-                .any(|copy| copy.host == "h4" && copy.set_aside)
+                .any(|copy| copy.copy.host == "h4" && copy.copy.set_aside)
                 && found
                     .copies
                     .iter()
-                    .any(|copy| copy.host == "h4" && !copy.set_aside)
+                    .any(|copy| copy.copy.host == "h4" && !copy.copy.set_aside)
         });
     let host = &backed_up.cluster.hosts[3];
     let copy = found
         .copies
         .iter()
-        .find(|copy| copy.host == "h4" && copy.set_aside)
+        .find(|copy| copy.copy.host == "h4" && copy.copy.set_aside)
         .unwrap();
     let file = host.path("data/set-aside/1");
     until(
@@ -301,12 +300,12 @@ fn a_restore_goes_back_to_the_records_of_a_running_region_on_request() {
     assert_eq!(
         backed_up
             .new_machine
-            .hivemind(&["region", "delete-copy", &copy.id, "--yes"])
+            .hivemind(&["region", "delete-copy", &copy.copy.id, "--yes"])
             .status,
         1,
         "it is on another host"
     );
-    host.hivemind(&["region", "delete-copy", &copy.id, "--yes"])
+    host.hivemind(&["region", "delete-copy", &copy.copy.id, "--yes"])
         .success();
     until(
         || "the file is deleted".to_owned(),

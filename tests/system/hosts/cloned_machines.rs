@@ -1,6 +1,6 @@
 //! Machines that start with a copy of another one's data directory.
 
-use hivemind_node::http::model::{Members, Problems, Status};
+use hivemind_api::model::{Members, Problems, Status};
 use hivemind_test_support::network::Family;
 
 use crate::cluster::Cluster;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_node::http::model::{MemberState, Members, Status, Voters, VotingStatus};
+use hivemind_api::model::{MemberState, Members, Status, Voters, VotingStatus};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::process::Process;

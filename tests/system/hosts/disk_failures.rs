@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Stdio;
 
-use hivemind_node::http::model::{Configs, Problems, Record, Streams};
+use hivemind_api::model::{Configs, Problems, Record, Streams};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};

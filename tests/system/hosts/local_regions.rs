@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_node::http::model::Status;
+use hivemind_api::model::Status;
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::{Host, send};
 use hivemind_test_support::network::Family;

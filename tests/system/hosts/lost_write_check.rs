@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
-use hivemind_node::http::model::{Credentials, NewCredential};
+use hivemind_api::model::{Credentials, NewCredential};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::wait::until;
 
@@ -128,11 +128,11 @@ impl Ledger {
             let list: Credentials = host.poll(&["credential", "list"], |list: &Credentials| {
                 list.credentials
                     .iter()
-                    .any(|credential| credential.label == FENCE)
+                    .any(|credential| credential.credential.label == FENCE)
             });
             let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
             for credential in &list.credentials {
-                *counts.entry(&credential.label).or_default() += 1;
+                *counts.entry(&credential.credential.label).or_default() += 1;
             }
             for label in &self.existing {
                 assert_eq!(

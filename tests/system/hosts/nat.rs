@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_node::http::model::{Member, MemberState, Members, Problems, Status};
+use hivemind_api::model::{Member, MemberState, Members, Problems, Status};
 use hivemind_test_support::command_output::CommandOutput;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, Namespaces, VirtualNetwork};

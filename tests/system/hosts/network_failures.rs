@@ -1,6 +1,6 @@
 //! Network partitions and packet loss.
 
-use hivemind_node::http::model::{MemberState, Members, Problems, Status};
+use hivemind_api::model::{MemberState, Members, Problems, Status};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 

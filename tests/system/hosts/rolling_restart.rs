@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use hivemind_node::http::model::{Configs, Services};
+use hivemind_api::model::{Configs, Services};
 use hivemind_test_support::network::Family;
 use hivemind_test_support::wait::until;
 

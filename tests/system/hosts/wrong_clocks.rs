@@ -1,6 +1,6 @@
 //! Hosts with wrong system clocks.
 
-use hivemind_node::http::model::{LoggedEvent, Status};
+use hivemind_api::model::{LoggedEvent, Status};
 use hivemind_test_support::host::Host;
 use hivemind_test_support::network::{Family, VirtualNetwork};
 use hivemind_test_support::wait::until;

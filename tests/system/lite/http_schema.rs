@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use hivemind_node::http::model::{Status, Voters, VotingStatus};
+use hivemind_api::model::{Status, Voters, VotingStatus};
 use hivemind_test_support::blocking_http::{json, until};
 use hivemind_test_support::lite::{Lite, examples, text};
 use hivemind_test_support::time_limit::TimedCommand as _;

@@ -2,7 +2,7 @@
 
 use std::process::Child;
 
-use hivemind_node::http::model::Members;
+use hivemind_api::model::Members;
 use hivemind_test_support::host::wait_until_member;
 use hivemind_test_support::time_limit::TimedChild as _;
 

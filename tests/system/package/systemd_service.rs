@@ -1,6 +1,6 @@
 //! The installed service under a real systemd.
 
-use hivemind_node::http::model::Members;
+use hivemind_api::model::Members;
 use hivemind_test_support::wait::until;
 
 use crate::sandbox::Sandbox;

@@ -12,7 +12,7 @@ from harness.dns_client import TYPES, lookup
 from harness.network import free_port
 from harness.nginx import Nginx, start_nginx
 from harness.programs import CommandError
-from harness.release import NEWEST_FEATURE, released_programs
+from harness.release import released_programs
 
 JSON = {"Content-Type": "application/json"}
 WEB_PORT = 9051
@@ -47,9 +47,6 @@ class Fleet(Cluster):
         self.new.own_options.append("--hold-features")
         self.bootstrap([self.new])
         self.new.hivemind("features", "release", "--all")
-        for feature in self.new.api("features")["features"]:
-            if feature["name"] != NEWEST_FEATURE:
-                self.new.hivemind("features", "enable", feature["name"], "--yes")
         self.old = self.reader("old", released_programs())
         self.admit(self.old)
         self.host = Node(self, "host")

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_node::settings_file::NodeSettings;
+use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_test_support::test_each_release;
 use serde_json::{Value, json};
 

@@ -10,8 +10,7 @@ use hivemind_client::internal::{ConsumerStatus, FailedRecord, Query};
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_node::client::{
     Consistency, ConsumerConfig, ConsumerReader, HttpClient, HttpSettings, NewRecord, ReadStart,
-    Record, RegionClient, Revision, Settlement,
-    StreamConfig, StreamName, Subject, SubjectFilter,
+    Record, RegionClient, Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_test_support::daemon_host::Host;
 
@@ -229,14 +228,16 @@ impl Content {
         }
         let stream = StreamName::new(LOG)?;
         let status = client
-            .read(requests::Consumers {
+            .read(
+                requests::Consumers {
                     stream: stream.clone(),
                 },
                 Consistency::Latest,
             )
             .await?;
         let failed = client
-            .read(requests::FailedRecords {
+            .read(
+                requests::FailedRecords {
                     stream,
                     consumer: StreamName::new(CONSUMER)?,
                 },

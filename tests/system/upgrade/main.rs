@@ -7,8 +7,10 @@
 //! the old binaries accept anything after new features are enabled.
 //!
 //! The old binaries also write a large region and a backup of it. Both must stay complete, although
-//! voters are killed. If the old binaries have no files of records, the kills hit the conversion to
-//! files.
+//! voters are killed.
+//!
+//! A cluster that holds all features is upgraded with a full stop, like one of an older release.
+//! There the kills hit the gate, and the conversion of the region to files.
 //!
 //! No host may ever report that replicas differ, and `region verify` must find them equal at the
 //! end.
@@ -26,7 +28,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
-use hivemind_core::wire::feature::{RECORDS_2, V0_1_5};
+use hivemind_core::wire::feature::V0_2_0;
 use hivemind_test_support::daemon_host::{Host, Programs, free_address};
 use hivemind_test_support::paths::workspace;
 use hivemind_test_support::releases;
@@ -36,8 +38,6 @@ use serde_json::Value;
 use large_region::{Content, Moment, is_in_files, kill_at};
 use load::{Load, Server};
 
-/// The newest feature that the last release knows.
-const LAST_RELEASED_FEATURE: &str = V0_1_5;
 /// The hosts, in the order of an upgrade. The first one is a non-voter; the others vote, take part
 /// in the region, and answer DNS queries.
 const NAMES: [&str; 4] = ["web1", "eu3", "eu2", "eu1"];
@@ -54,24 +54,17 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Features {
     AllEnabled,
-    /// The newest feature of the release is still disabled. So there is one to hold and enable,
-    /// even if this version adds none.
-    NewestPending,
+    /// All are held, so the cluster has the rules and formats of the first release.
+    Held,
 }
 
-fn upgrade_and_go_back(initial: Features) -> Result<()> {
+#[test]
+fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
     let new = Programs::find()?;
     let old = Programs::in_folder(&old_programs()?)?;
-    let (mut cluster, servers) = Cluster::start(&old, initial)?;
-    let pending_before = disabled_features(&cluster.hosts[FIRST])?;
-    ensure!(
-        pending_before.is_empty() == (initial == Features::AllEnabled),
-        "the release has the pending features {pending_before:?}"
-    );
+    let (mut cluster, servers) = Cluster::start(&old, Features::AllEnabled)?;
     let content = large_region::fill(&cluster.hosts[FIRST])?;
-    if !lacks_files(&cluster.hosts[FIRST])? {
-        cluster.wait_for_files()?;
-    }
+    cluster.wait_for_files()?;
     let mut pending = Vec::new();
     let backup = tempfile::tempdir()?;
     let old_backup = backup.path().join("backup").display().to_string();
@@ -87,7 +80,7 @@ fn upgrade_and_go_back(initial: Features) -> Result<()> {
         load.measure("back to the old programs", || cluster.install(&old, &load))?;
         // The old binaries list an unknown feature only while some member supports it.
         wait_until("the members have taken their features back", || {
-            Ok(disabled_features(&cluster.hosts[FIRST])? == pending_before)
+            Ok(disabled_features(&cluster.hosts[FIRST])?.is_empty())
         })?;
         load.measure("upgrade again", || cluster.install(&new, &load))?;
         cluster.wait_for_announced_features(&pending)?;
@@ -103,59 +96,54 @@ fn upgrade_and_go_back(initial: Features) -> Result<()> {
     })?;
     let new_backup = backup.path().join("new-backup").display().to_string();
     cluster.hosts[FIRST].run_cli(&["backup", &new_backup])?;
-    // Without a new feature, the old binaries may continue.
-    let has_new_features = pending != pending_before;
-    if has_new_features {
-        cluster.check_refusals(&old, &new)?;
-        println!("the old programs refuse the data folders and the cluster");
-    }
-    println!(
-        "all {} acknowledged writes are there",
-        load.verify_writes()?
-    );
-    cluster.hosts[1..]
-        .iter()
-        .try_for_each(|voter| content.check_on(voter))?;
-    content.check_that_the_consumer_continues(&cluster.hosts[FIRST])?;
-    println!("each voter has the whole large region");
-    equal_copies::verify(&cluster.hosts[1..])?;
-    println!("the copies are equal, and no host has reported a difference");
+    cluster.check_refusals(&old, &new)?;
+    println!("the old programs refuse the data folders and the cluster");
+    cluster.verify(&load, &content)?;
     drop(cluster);
-    restore_backup(&new, &old_backup, &content)?;
-    println!("a voter that was restored from the old backup has the whole large region");
-    if has_new_features {
-        check_backup_is_refused(&old, &new_backup)?;
-        println!("the old programs refuse the new backup");
-    }
+    let host = Host::restore(&new, "eu4", &old_backup, &["--all-hosts-lost"])?;
+    check_restored_voter(host, &content)?;
+    check_backup_is_refused(&old, &new_backup)?;
+    println!("the old programs refuse the new backup");
     Ok(())
+}
+
+#[test]
+fn a_cluster_without_features_passes_the_gate_after_a_full_stop() -> Result<()> {
+    let new = Programs::find()?;
+    let old = Programs::in_folder(&old_programs()?)?;
+    let (mut cluster, servers) = Cluster::start(&old, Features::Held)?;
+    let content = large_region::fill(&cluster.hosts[FIRST])?;
+    ensure!(
+        !cluster.hosts.iter().any(is_in_files),
+        "the region has files already"
+    );
+    let backup = tempfile::tempdir()?;
+    let old_backup = backup.path().join("backup").display().to_string();
+    cluster.hosts[FIRST].run_cli(&["backup", &old_backup])?;
+    let load = Load::new(servers);
+    load.during(|| {
+        load.wait_for_progress()?;
+        cluster.upgrade_with_full_stop(&new)?;
+        load.wait_for_progress()
+    })?;
+    cluster.verify(&load, &content)?;
+    drop(cluster);
+
+    // No other voter could replace what these crashes lose.
+    let mut host = Host::restore(&new, "eu4", &old_backup, &["--all-hosts-lost"])?;
+    for moment in [Moment::FileBegun, Moment::FileComplete] {
+        host.start();
+        kill_at(moment, &mut host)?;
+    }
+    check_restored_voter(host, &content)
 }
 
 /// Checks that the old binaries refuse a backup with enabled features. Its cluster must be down, or
 /// `restore` refuses for that reason.
 fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
-    let restore = || {
-        Host::restore(old, "eu4", backup, &[])
-            .map(drop)
-            .map_err(|error| error.to_string())
-    };
-    let mut restored = restore();
-    // f1457315 checks the length before the version, and files of records follow that length.
-    // Without them, it sees the version.
-    if let Some(length) = restored.as_ref().err().and_then(|error| {
-        error
-            .split_once(" instead of ")?
-            .1
-            .split_once(';')?
-            .0
-            .parse()
-            .ok()
-    }) {
-        std::fs::File::options()
-            .write(true)
-            .open(backup)?
-            .set_len(length)?;
-        restored = restore();
-    }
+    let restored = Host::restore(old, "eu4", backup, &[])
+        .map(drop)
+        .map_err(|error| error.to_string());
     // A release that knows all formats in the backup reads it, and then finds the feature that it
     // lacks.
     let is_too_new =
@@ -167,22 +155,10 @@ fn check_backup_is_refused(old: &Programs, backup: &str) -> Result<()> {
     Ok(())
 }
 
-/// Restores a backup of the old binaries, and enables the features. No other voter could replace
-/// what a crash loses.
-fn restore_backup(programs: &Programs, backup: &str, content: &Content) -> Result<()> {
-    // Otherwise, the hosts in the backup stay members for two minutes, and lack the feature.
-    let mut host = Host::restore(programs, "eu4", backup, &["--all-hosts-lost"])?;
+/// Starts a voter that was restored from a backup of the old binaries.
+fn check_restored_voter(mut host: Host, content: &Content) -> Result<()> {
     host.start();
     host.wait_until_ready();
-    if lacks_files(&host)? {
-        change_features(&host, "enable", &[RECORDS_2.to_owned()])?;
-        for moment in [Moment::FileBegun, Moment::FileComplete] {
-            kill_at(moment, &mut host)?;
-            host.start();
-        }
-        host.wait_until_ready();
-    }
-    change_features(&host, "enable", &disabled_features(&host)?)?;
     wait_until("the restored voter has the region in files", || {
         Ok(is_in_files(&host))
     })?;
@@ -214,14 +190,6 @@ fn disabled_features(host: &Host) -> Result<Vec<String>> {
     features(host, |feature| feature["enabled"] == false)
 }
 
-/// Whether the cluster still keeps all records in memory.
-fn lacks_files(host: &Host) -> Result<bool> {
-    Ok(features(host, |feature| {
-        feature["name"] == RECORDS_2 && feature["enabled"] == true
-    })?
-    .is_empty())
-}
-
 /// Runs a subcommand of `hivemind features` for each feature.
 fn change_features(host: &Host, subcommand: &str, names: &[String]) -> Result<()> {
     for name in names {
@@ -230,14 +198,6 @@ fn change_features(host: &Host, subcommand: &str, names: &[String]) -> Result<()
         })?;
     }
     Ok(())
-}
-
-/// Releases all holds, and enables all features except [`LAST_RELEASED_FEATURE`].
-fn enable_older_features(host: &Host) -> Result<()> {
-    let mut names = disabled_features(host)?;
-    change_features(host, "release", &names)?;
-    names.retain(|name| name != LAST_RELEASED_FEATURE);
-    change_features(host, "enable", &names)
 }
 
 /// The directory with the released binaries. They are optimized if this test is.
@@ -304,7 +264,7 @@ impl Cluster {
             let token =
                 |options: &[&str]| hosts[0].run_cli(&[&["token", "create"], options].concat());
             let mut host = match index {
-                FIRST if initial == Features::NewestPending => Host::first_with(
+                FIRST if initial == Features::Held => Host::first_with(
                     programs,
                     name,
                     &[&["--hold-features"], &as_voter[..]].concat(),
@@ -327,9 +287,6 @@ impl Cluster {
             }
             host.start();
             host.wait_until_ready();
-            if index == FIRST && initial == Features::NewestPending {
-                enable_older_features(&host)?;
-            }
             servers.insert(0, Server::new(host.socket(), dns));
             hosts.push(host);
         }
@@ -365,15 +322,9 @@ impl Cluster {
         })
     }
 
-    /// Enables all features. Kills a voter while it converts the large region, if it must, and when
-    /// the features are on.
+    /// Enables all features. Kills a voter when they are on.
     fn enable_features_and_kill_a_voter(&mut self, load: &Load) -> Result<()> {
         load.without(1, || {
-            if lacks_files(&self.hosts[FIRST])? {
-                change_features(&self.hosts[FIRST], "enable", &[RECORDS_2.to_owned()])?;
-                kill_at(Moment::FileBegun, &mut self.hosts[1])?;
-                self.hosts[1].start();
-            }
             change_features(
                 &self.hosts[FIRST],
                 "enable",
@@ -390,6 +341,44 @@ impl Cluster {
             })?;
         }
         self.wait_for_files()
+    }
+
+    /// Kills one host after another under load, so that the last voters have entries that the others
+    /// lack. Two voters then pass the gate, although one of them is killed again. The other hosts return
+    /// later.
+    fn upgrade_with_full_stop(&mut self, programs: &Programs) -> Result<()> {
+        for host in &mut self.hosts {
+            host.kill()?;
+            host.install(programs);
+            std::thread::sleep(Duration::from_millis(300));
+        }
+        self.hosts[2..].iter_mut().for_each(Host::start);
+        kill_at(Moment::FileBegun, &mut self.hosts[2])?;
+        self.hosts[2].start();
+        wait_until("the cluster has passed the gate", || {
+            Ok(disabled_features(&self.hosts[FIRST])? == [V0_2_0])
+        })?;
+        for host in &mut self.hosts[..2] {
+            host.start();
+            host.wait_until_ready();
+        }
+        self.wait_for_files()
+    }
+
+    fn verify(&self, load: &Load, content: &Content) -> Result<()> {
+        println!(
+            "all {} acknowledged writes are there",
+            load.verify_writes()?
+        );
+        let voters = &self.hosts[1..];
+        voters
+            .iter()
+            .try_for_each(|voter| content.check_on(voter))?;
+        content.check_that_the_consumer_continues(&self.hosts[FIRST])?;
+        println!("each voter has the whole large region");
+        equal_copies::verify(voters)?;
+        println!("the copies are equal, and no host has reported a difference");
+        Ok(())
     }
 
     /// Waits until the upgraded members have announced their features.
@@ -451,34 +440,4 @@ impl Cluster {
         }
         Ok(())
     }
-}
-
-#[test]
-fn a_cluster_is_upgraded_goes_back_and_loses_no_write() -> Result<()> {
-    upgrade_and_go_back(Features::AllEnabled)
-}
-
-#[test]
-fn a_pending_feature_stays_held_through_a_downgrade_and_is_enabled_under_load() -> Result<()> {
-    upgrade_and_go_back(Features::NewestPending)
-}
-
-/// Without features, this version stores what f1457315 stored. So this needs no second old build.
-#[test]
-fn a_large_region_without_files_is_converted_although_its_only_voter_is_killed() -> Result<()> {
-    let programs = Programs::find()?;
-    let mut host = Host::first_with(&programs, "eu1", &["--hold-features", "--regions", REGION])?;
-    host.start();
-    host.wait_until_ready();
-    change_features(&host, "release", &disabled_features(&host)?)?;
-    host.run_cli(&["region", "create", REGION, "--voters", "1"])?;
-    wait_until("the host serves", || {
-        Ok(Server::new(host.socket(), None).serves())
-    })?;
-    let content = large_region::fill(&host)?;
-    let backup = host.path("backup").display().to_string();
-    host.run_cli(&["backup", &backup])?;
-    ensure!(lacks_files(&host)?, "the backup has files already");
-    host.stop()?;
-    restore_backup(&programs, &backup, &content)
 }

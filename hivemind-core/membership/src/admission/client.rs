@@ -4,12 +4,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::keys::Purpose;
 use hivemind_types::time::Time;
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::member_info::{JoinRequest, MemberInfo, SignedJoin};
 
 use super::claim_verifier::{Claim, ClaimVerifier};
@@ -777,7 +777,7 @@ fn recipients_of_ship(
     // If all voters are lost, another member knows the address of the restored one. Firewalls let a
     // ship reach the subscribers.
     ashore.retain(|node| !state.is_voter(*node) && !state.has_failed(*node));
-    ashore.sort_by_key(|node| {
+    ashore.sort_by_cached_key(|node| {
         !state
             .member(*node)
             .is_some_and(|member| member.is_subscriber())

@@ -25,10 +25,10 @@ mod snapshot_transfer;
 
 use std::net::SocketAddr;
 
-use hivemind_types::wire::command::{Refusal};
+use hivemind_types::Symptom;
 use hivemind_types::ids::{NodeId, PublicKey};
-use hivemind_types::internal::Symptom;
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::MemberInfo;
 

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Epoch, NodeId, NodeName, Position, PublicKey};
 use hivemind_types::settings::Settings;
-use hivemind_types::wire::feature::{FeatureName};
+use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::member_info::RoleSpec;
 use imbl::OrdSet;
 

@@ -7,15 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NodeName, PublicKey};
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Time;
 use hivemind_types::wire::access::Label;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
-
+use hivemind_types::{ProblemSubject, Symptom};
 
 /// The maximum number of hosts. A further one replaces the host that was refused last, so that the
 /// others get old enough to be reported.

@@ -8,17 +8,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::feature::{FeatureName, MAX_LACKING};
 use hivemind_types::wire::site::Location;
+use hivemind_types::{ProblemSubject, Symptom};
 
 use crate::context::{Context, Recipient};
 use crate::protocol::frame::Channel;
@@ -43,7 +43,7 @@ const MAX_NAMED: usize = 3;
 /// What a peer has said about its process when it connected.
 #[derive(Clone, Debug)]
 struct Hello {
-    /// `None` ashore. 
+    /// `None` ashore.
     ship: Option<String>,
     /// The features of this node that it lacks.
     lacking: Vec<FeatureName>,
@@ -212,8 +212,7 @@ impl RefusedShips {
         }
     }
 
-    /// Tells a host to retry slowly. The notice is not a response to a join request, so version
-    /// 0.1.2 ignores it.
+    /// Tells a host to retry slowly. The notice is not a response to a join request.
     fn notify(&mut self, peer: PublicKey, refusal: Refusal, ctx: &mut Context<'_>) {
         let Some(host) = self
             .hosts
@@ -223,10 +222,7 @@ impl RefusedShips {
             return;
         };
         host.next_notice = ctx.now.time + NOTICE_INTERVAL;
-        let notice = AdmissionMessage::Refused {
-            nonce: 0,
-            refusal,
-        };
+        let notice = AdmissionMessage::Refused { nonce: 0, refusal };
         ctx.transmit_to(
             Recipient::Key(peer),
             Channel::Ordered,

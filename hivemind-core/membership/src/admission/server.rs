@@ -5,12 +5,12 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{BootNonce, Epoch, Index, NodeId, Position, PublicKey};
 use hivemind_types::keys::Purpose;
 use hivemind_types::time::Time;
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::member_info::SignedJoin;
 use hivemind_types::wire::recovery::SignedRecovery;
 
@@ -162,19 +162,12 @@ impl Admission {
                 }
             }
             Outcome::OutcomeUnknown
-            | Outcome::Refused(
-                Refusal::Degraded | Refusal::Busy | Refusal::StillVoter { .. },
-            ) => {
+            | Outcome::Refused(Refusal::Degraded | Refusal::Busy | Refusal::StillVoter { .. }) => {
                 postpone_join(peer, nonce, ctx);
             }
-            Outcome::Refused(refusal) => send(
-                peer,
-                AdmissionMessage::Refused {
-                    nonce,
-                    refusal,
-                },
-                ctx,
-            ),
+            Outcome::Refused(refusal) => {
+                send(peer, AdmissionMessage::Refused { nonce, refusal }, ctx)
+            }
         }
     }
 

@@ -8,9 +8,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::SectionKind;
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::{MemberInfo, RoleSpec};
 use hivemind_types::wire::region::RegionName;
@@ -103,13 +103,10 @@ impl SettingsUpdate {
     /// The cluster refused a proposal of this node.
     pub(super) fn on_refused(&mut self, refusal: Refusal, now: Time) {
         match refusal {
-            Refusal::RoleNotAdmitted { role }
-            | Refusal::KindNotAdmitted { role, .. } => {
+            Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. } => {
                 self.refused_roles.insert(role);
             }
-            Refusal::VoterNotAdmitted | Refusal::LastVoter { .. } => {
-                self.is_vote_refused = true
-            }
+            Refusal::VoterNotAdmitted | Refusal::LastVoter { .. } => self.is_vote_refused = true,
             Refusal::SiteIsFixed { site } => {
                 self.fixed_site = Some(site);
                 self.is_site_refused = true;

@@ -74,7 +74,7 @@ pub(super) fn chunk_size(peer: &PublicKey, state: &ClusterState) -> usize {
     let is_aboard = state
         .member_by_key(peer)
         .is_some_and(|member| member.is_aboard());
-    if is_aboard  {
+    if is_aboard {
         SHIP_RESPONSE
     } else {
         DEFAULT_CHUNK_SIZE

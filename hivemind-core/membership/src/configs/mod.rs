@@ -31,10 +31,10 @@ use std::time::Duration;
 use hivemind_types::cluster_state::{AbsentHost, ClusterState};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::{ShipInterest, UsedPart};
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::host_config::{HeldConfig, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
+use hivemind_types::{ShipInterest, UsedPart};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 

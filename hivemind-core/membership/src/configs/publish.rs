@@ -7,10 +7,9 @@ use std::time::Duration;
 
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::ANNOUNCED_SECTION;
 use hivemind_types::wire::codec::SECTION_LIMIT;
 use hivemind_types::wire::host_config::{
-    CONFIG_LIMIT, ConfigVersion, HeldConfig, HostConfig, Section, SignedConfig,
+    ANNOUNCED_SECTION, CONFIG_LIMIT, ConfigVersion, HeldConfig, HostConfig, Section, SignedConfig,
 };
 
 use super::{ClusterContext, Configs, Output, placement};
@@ -402,7 +401,7 @@ impl Configs {
             .collect();
         // Those with an offer need no further connection.
         let mut subscribers = ctx.rng.sample(&reachable, reachable.len());
-        subscribers.sort_by_key(|node| !self.own_config.is_offered_to(*node));
+        subscribers.sort_by_cached_key(|node| !self.own_config.is_offered_to(*node));
         for recipient in subscribers
             .into_iter()
             .take(ctx.settings.configs.offer_subscribers)

@@ -4,9 +4,9 @@
 use std::time::Duration;
 
 pub(crate) use hivemind_raft::Link;
+use hivemind_types::Piece;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
-use hivemind_types::internal::Piece;
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
 use hivemind_types::wire::timing::Timing;

@@ -172,10 +172,14 @@ impl Context<'_> {
 
     /// Sends a message to any recipient.
     pub fn transmit_to(&mut self, to: Recipient, channel: Channel, message: NodeMessage) {
-        self.out.transmits.push_back(Transmit { to, channel, message });
-}
+        self.out.transmits.push_back(Transmit {
+            to,
+            channel,
+            message,
+        });
+    }
 
-/// Sets a timer that fires after `delay`.
+    /// Sets a timer that fires after `delay`.
     #[inline]
     pub fn set_timer(&mut self, delay: Duration, timer: Timer) {
         self.timers.set(self.now.time + delay, timer);

@@ -13,7 +13,6 @@ use hivemind_types::time::Time;
 
 use super::links::Links;
 
-
 /// A delay of this length makes the node late. A suspect responds to a ping, or is pinged again, in
 /// about the same time.
 const TOLERATED_DELAY: Duration = Duration::from_millis(250);
@@ -134,7 +133,6 @@ pub struct Timers {
 }
 
 impl Timers {
-
     /// Sets a timer. If the same timer is set twice, it fires twice.
     #[inline]
     pub fn set(&mut self, at: Time, timer: Timer) {

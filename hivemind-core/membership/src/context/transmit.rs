@@ -1,6 +1,5 @@
 //! The messages that subsystems want to send, until the machine adds their headers.
 
-
 use std::net::SocketAddr;
 
 use hivemind_types::ids::{NodeId, PublicKey};
@@ -36,4 +35,3 @@ pub struct Transmit {
     /// The message without its header.
     pub message: NodeMessage,
 }
-

@@ -140,7 +140,6 @@ fn admitted_hosts(state: &ReplicatedState) -> impl Iterator<Item = (&PublicKey, 
     members.chain(absent.map(|(key, enrolled)| (key, &enrolled.name)))
 }
 
-
 /// A voter's knowledge about the features that it supports, and that are not enabled.
 #[derive(Debug, Default)]
 pub struct FeatureRollout {
@@ -174,7 +173,8 @@ impl FeatureRollout {
             .map_or(Duration::ZERO, |before| now.since(before));
         let is_pending = |feature: &FeatureName| {
             supported.contains(feature)
-                && !feature.declares_location() && !feature.is_gated()
+                && !feature.declares_location()
+                && !feature.is_gated()
                 && !state.cluster_state.features().contains(feature)
         };
         let had_pending = !self.pending.is_empty();
@@ -210,7 +210,7 @@ impl FeatureRollout {
     }
 
     /// How far a feature is. `None` if it is enabled or belongs to the gate, or if this node does
-/// not support it.
+    /// not support it.
     pub fn progress(
         &self,
         feature: &FeatureName,
@@ -229,7 +229,6 @@ impl FeatureRollout {
             support.observed >= AUTO_ENABLE_AFTER
                 && support.position == state.cluster_state.position()
                 && !state.cluster_state.is_held(feature)
-                
                 && support.progress(state).remaining == Some(Duration::ZERO)
         };
         self.pending

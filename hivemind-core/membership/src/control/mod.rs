@@ -73,9 +73,9 @@ use crate::protocol::node_message::comparison::{ComparisonMessage, ComparisonSta
 
 use crate::storage::{RecoveredRaftLog, Write};
 pub use feature_rollout::FeatureRollout;
-pub use leader::gate::blockers as gate_blockers;
 pub use health::follower_health::VoterProblem;
 use leader::Leader;
+pub use leader::gate::blockers as gate_blockers;
 pub use output::Output;
 pub use prebuilt_state::PrebuiltState;
 pub use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
@@ -387,7 +387,6 @@ impl ControlPlane {
         }
         self.process(ctx);
     }
-
 
     /// See [`RaftGroup::handle_comparison`].
     pub fn handle_comparison(

@@ -1,9 +1,9 @@
 //! The outputs of the control plane, which its caller must handle.
 
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{Index, NodeId, ProposalId};
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::event::LogEvent;
 
 use crate::protocol::frame::LeaderHeartbeat;
@@ -78,4 +78,3 @@ pub enum Output {
     /// continues from its log after an upgrade.
     UnknownData(UnknownData),
 }
-

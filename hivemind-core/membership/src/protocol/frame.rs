@@ -8,8 +8,6 @@ use hivemind_types::wire::codec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-
-
 /// The protocol version of this build.
 pub const VERSION: u8 = hivemind_types::wire::PROTOCOL_VERSION;
 

@@ -1,12 +1,12 @@
-//! The messages between nodes, with one enum for each subsystem. 
+//! The messages between nodes, with one enum for each subsystem.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 pub use hivemind_raft::{GroupMessage, GroupRequest, SnapshotChunk, SnapshotChunkRequest};
+pub use hivemind_types::GroupOutcome;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{BootNonce, Index, NeighborhoodId, NodeId, Position};
-pub use hivemind_types::internal::GroupOutcome;
 use hivemind_types::problem::{MemberProblem, Problem};
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::command::Refusal;
@@ -19,8 +19,6 @@ use hivemind_types::wire::recovery::SignedRecovery;
 use hivemind_types::wire::run::{RunId, SignedRun};
 use hivemind_types::wire::run_order::{RunQuestion, RunResponse, SignedReport, SignedStep};
 use serde::{Deserialize, Serialize};
-
-
 
 /// Commands to hosts, and their results.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -74,10 +74,10 @@ impl Sites {
         ctx: &mut Context<'_>,
     ) -> Vec<ControlOperation> {
         let Some(own) = state.member(ctx.node) else {
-*self = Sites::default();
-return Vec::new();
-};
-self.is_degraded = leader.is_degraded;
+            *self = Sites::default();
+            return Vec::new();
+        };
+        self.is_degraded = leader.is_degraded;
         if !own.is_aboard() {
             self.uplink = Uplink::default();
         } else if let Some(voter) = self.uplink.tick(leader.is_degraded, state, ctx) {

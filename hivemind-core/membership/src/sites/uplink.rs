@@ -45,7 +45,7 @@ enum State {
 #[derive(Debug, Default)]
 pub(super) struct Uplink {
     state: State,
-/// Whether the last response said that the voter lacks a leader.
+    /// Whether the last response said that the voter lacks a leader.
     is_target_degraded: bool,
     /// The number of keepalives since the last response.
     unanswered: usize,
@@ -62,15 +62,29 @@ pub(super) struct Uplink {
 
 impl Uplink {
     fn target(&self) -> Option<NodeId> {
-match self.state { State::Idle => None, State::Trying(voter) | State::Returning(voter) | State::Connected(voter) => Some(voter) } }
+        match self.state {
+            State::Idle => None,
+            State::Trying(voter) | State::Returning(voter) | State::Connected(voter) => Some(voter),
+        }
+    }
 
-fn is_connected(&self) -> bool { matches!(self.state, State::Connected(_)) }
+    fn is_connected(&self) -> bool {
+        matches!(self.state, State::Connected(_))
+    }
 
-pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Connected(voter) => Some(voter), _ => None } }
+    pub(super) fn home_voter(&self) -> Option<NodeId> {
+        match self.state {
+            State::Connected(voter) => Some(voter),
+            _ => None,
+        }
+    }
 
     /// The voter that was heard after an outage, until it responds to a keepalive or its turn ends.
     pub(super) fn returning_voter(&self) -> Option<NodeId> {
-        match self.state { State::Returning(voter) => Some(voter), _ => None }
+        match self.state {
+            State::Returning(voter) => Some(voter),
+            _ => None,
+        }
     }
 
     /// The number of voters that were tried in vain since the last response.
@@ -87,7 +101,10 @@ pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Co
     ) -> Option<NodeId> {
         let now = ctx.now.time;
         let is_degraded = is_degraded || self.is_target_degraded;
-        let link = self.target().map(|voter| ctx.link(voter)).unwrap_or_default();
+        let link = self
+            .target()
+            .map(|voter| ctx.link(voter))
+            .unwrap_or_default();
         let pause = match self.unanswered {
             0 if is_degraded => ctx.settings.membership.keepalive_interval,
             0 => ship_keepalive_interval(ctx.settings),
@@ -113,7 +130,9 @@ pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Co
         if is_useless
             || (!is_excused && self.unanswered > 0 && self.unanswered.is_multiple_of(ATTEMPTS))
         {
-            self.state = self.next_voter(state, ctx.node).map_or(State::Idle, State::Trying);
+            self.state = self
+                .next_voter(state, ctx.node)
+                .map_or(State::Idle, State::Trying);
         }
         if !is_excused {
             self.unanswered += 1;
@@ -131,7 +150,6 @@ pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Co
             "only voters get keepalives"
         );
         if self.is_connected() {
-            
             assert_eq!(
                 self.failed_voters(),
                 0,
@@ -170,7 +188,6 @@ pub(super) fn home_voter(&self) -> Option<NodeId> { match self.state { State::Co
             self.is_target_degraded = is_degraded;
             self.unanswered = 0;
             self.has_jumped = false;
-            
         } else if self.target().is_some() && !self.is_connected() {
             // The handshake took long. Another keepalive tells the voters which of them has the
             // last word.

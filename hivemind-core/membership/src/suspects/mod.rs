@@ -93,11 +93,11 @@ impl Suspects {
             return;
         }
         self.reports.expire(state, ctx);
-        
-            let mut suspects = BTreeSet::from_iter(unreported);
-            suspects.retain(|node| can_be_suspect(*node, state));
-            suspects.extend(self.reports.credible(state));
-            self.sender.tick(suspects, state, ctx);
+
+        let mut suspects = BTreeSet::from_iter(unreported);
+        suspects.retain(|node| can_be_suspect(*node, state));
+        suspects.extend(self.reports.credible(state));
+        self.sender.tick(suspects, state, ctx);
     }
 
     /// On a subscriber: the members whose ports it should probe.

@@ -40,10 +40,7 @@ impl NatKeepalives {
     /// Determines the nodes to which the member `own` stays connected. Returns the new ones.
     pub(super) fn update_recipients(&mut self, own: NodeId, state: &ClusterState) -> Vec<NodeId> {
         let former = std::mem::take(&mut self.recipients);
-        if let Some(member) = state
-            .member(own)
-            .filter(|member| has_keepalives(member))
-        {
+        if let Some(member) = state.member(own).filter(|member| has_keepalives(member)) {
             let neighbors = state
                 .neighborhood_of(own)
                 .into_iter()
@@ -102,5 +99,5 @@ impl NatKeepalives {
 }
 
 fn has_keepalives(member: &MemberInfo) -> bool {
- member.is_behind_nat() && !member.is_aboard()
+    member.is_behind_nat() && !member.is_aboard()
 }

@@ -17,8 +17,8 @@
 
 use std::collections::BTreeSet;
 
+use hivemind_types::Difference;
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::Difference;
 
 use crate::{ComparisonHandler, LogEnd, RaftSnapshot, StateMachine};
 

@@ -5,7 +5,7 @@
 
 use std::collections::VecDeque;
 
-use hivemind_types::internal::EffectHash;
+use hivemind_types::EffectHash;
 
 use crate::EffectSpan;
 

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use hivemind_types::Difference;
 use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::ids::NodeId;
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::Difference;
 use hivemind_types::time::Time;
 
 use super::coordinator::{Coordinator, Outbox};

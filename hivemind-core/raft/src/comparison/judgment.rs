@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{Agreement, ContentDigest, Difference};
 use hivemind_types::time::Timestamp;
+use hivemind_types::{Agreement, ContentDigest, Difference};
 
 use crate::{ComparisonFinding, CopyDigest, Verdict};
 

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use hivemind_types::ids::{GroupId, NodeId};
-use hivemind_types::internal::{ContentDigest, Difference};
 use hivemind_types::time::Timestamp;
+use hivemind_types::{ContentDigest, Difference};
 use serde::{Deserialize, Serialize};
 
 use crate::Environment;
@@ -126,7 +126,7 @@ pub struct Verdict {
     /// The voter whose replica an operator has chosen for this round, unless that choice was void.
     pub trusted: Option<NodeId>,
     /// What differs, in words. Empty if nothing does, or if the group is not a region.
-    #[serde(deserialize_with = "hivemind_types::internal::printable")]
+    #[serde(deserialize_with = "hivemind_types::wire::codec::printable")]
     pub parts: String,
 }
 
@@ -207,7 +207,7 @@ impl ComparisonStatus {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_types::internal::EffectHash;
+    use hivemind_types::EffectHash;
     use hivemind_types::testing::Format;
 
     #[test]

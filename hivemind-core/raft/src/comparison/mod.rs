@@ -156,7 +156,7 @@ impl<S: StateMachine> Comparison<S> {
 
     /// See [`StateMachine::effects`]. `None` while this node does not compare.
     pub(crate) fn current_effects(&self, core: &GroupCore<S>) -> Option<u64> {
-        if  self.failure.is_none() {
+        if self.failure.is_none() {
             core.state.as_ref()?.effects()
         } else {
             None

@@ -20,7 +20,6 @@ impl<S: StateMachine> RaftGroup<S> {
     /// Whether entries can be deferred between this node and another one.
     pub fn may_defer(&self) -> bool {
         self.core.id.has_records()
-            
             && self.core.is_voter_or_learner()
             && self.core.contacts.nodes().next().is_some()
     }

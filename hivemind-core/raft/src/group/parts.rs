@@ -4,13 +4,10 @@ use crate::apply::ApplyHandler;
 use crate::requests::read_index::ReadHandler;
 use crate::snapshots::SnapshotHandler;
 use crate::{
-    Backlog, ComparisonHandler,  RaftGroup, Snapshots, StateMachine, StateTransfer,
-    TransferHandler,
+    Backlog, ComparisonHandler, RaftGroup, Snapshots, StateMachine, StateTransfer, TransferHandler,
 };
 
 impl<S: StateMachine> RaftGroup<S> {
-
-
     /// The committed entries that are not applied.
     pub fn backlog(&self) -> &Backlog<S> {
         &self.backlog

@@ -12,8 +12,8 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use hivemind_types::Files;
 use hivemind_types::ids::{GroupId, NodeId};
-use hivemind_types::internal::Files;
 use hivemind_types::time::Time;
 use raft::eraftpb::HardState;
 

@@ -8,9 +8,9 @@ pub(crate) mod output;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use hivemind_types::Files;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{GroupId, NodeId};
-use hivemind_types::internal::Files;
 use hivemind_types::time::Time;
 use raft::eraftpb::Snapshot;
 
@@ -24,7 +24,6 @@ use crate::{
     Channel, DifferingState, Environment as _, GroupMessage, GroupOutput, LogEnd, LogTail, Offer,
     RaftWrite, RepairCounts, StateMachine,
 };
-
 
 pub(crate) struct GroupCore<S: StateMachine> {
     pub(crate) id: GroupId,

@@ -5,9 +5,9 @@
 
 use std::ops::RangeInclusive;
 
+use hivemind_types::ReadError;
 use hivemind_types::caught_panic::catch_panic;
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::ReadError;
 use hivemind_types::keys::Keys;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::command::Proposal;
@@ -226,6 +226,6 @@ fn in_applied_order(entries: Vec<Entry>) -> Vec<(u64, EntryContent)> {
     };
     let mut ordered: Vec<_> = entries.iter().filter_map(as_early).collect();
     ordered.extend(entries.into_iter().map(log_entry::decode));
-    ordered.sort_by_key(|(index, _)| *index);
+    ordered.sort_by_cached_key(|(index, _)| *index);
     ordered
 }

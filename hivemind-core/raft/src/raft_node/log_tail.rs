@@ -2,8 +2,8 @@
 //!
 //! They may never be committed, so they are applied only to clones of the state.
 
+use hivemind_types::ReadError;
 use hivemind_types::caught_panic::catch_panic;
-use hivemind_types::internal::ReadError;
 use hivemind_types::keys::Keys;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::command::Proposal;

@@ -30,9 +30,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::File;
 use hivemind_types::ids::{GroupId, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::File;
 use hivemind_types::settings::Settings;
 use hivemind_types::time::{Time, Timestamp};
 use hivemind_types::wire::codec;

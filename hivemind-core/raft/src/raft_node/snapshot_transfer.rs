@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_types::ids::{Digest256, NodeId};
-use hivemind_types::internal::{FileError, FileReader};
 use hivemind_types::keys::Hasher;
 use hivemind_types::time::Time;
+use hivemind_types::{FileError, FileReader};
 
 use crate::{SnapshotChunk, SnapshotChunkRequest};
 

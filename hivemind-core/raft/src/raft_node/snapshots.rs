@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use hivemind_types::error::{SnapshotError, UnknownData};
 use hivemind_types::ids::{Digest256, NodeId};
-use hivemind_types::internal::{File, FileReader};
 use hivemind_types::time::Time;
+use hivemind_types::{File, FileReader};
 use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, Storage as _};
 

@@ -12,8 +12,8 @@ mod snapshot_job;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::File;
 use hivemind_types::ids::Index;
-use hivemind_types::internal::File;
 use hivemind_types::rng::split_mix;
 use hivemind_types::settings::RaftSettings;
 use hivemind_types::time::Time;
@@ -575,9 +575,8 @@ impl<S: StateMachine> SnapshotHandler<'_, S> {
         }
         match self.core.raft.leader() {
             Some(leader) if leader == self.core.node => self.core.provide_entry(after),
-            Some(leader) => {
-                S::request_entry(self.core.id, leader, after, ctx) }
-None => {}
+            Some(leader) => S::request_entry(self.core.id, leader, after, ctx),
+            None => {}
         }
     }
 

@@ -8,9 +8,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_types::internal::File;
-use hivemind_types::keys;
 use hivemind_types::time::Time;
+use hivemind_types::{File, keys};
 
 use crate::log::raft_log;
 use crate::{EncodedSnapshot, Job, JobResult, SnapshotEncoder as _, StateMachine};

@@ -7,8 +7,8 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::GroupId;
-use hivemind_types::internal::{FileError, Files};
 use hivemind_types::time::Time;
+use hivemind_types::{FileError, Files};
 
 use crate::{Offer, StateMachine};
 

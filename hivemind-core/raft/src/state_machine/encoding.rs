@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::Digest256;
-use hivemind_types::internal::{File, ReadError};
 use hivemind_types::keys::Hasher;
+use hivemind_types::{File, ReadError};
 
 use crate::{Configuration, RaftSnapshot, StateMachine};
 

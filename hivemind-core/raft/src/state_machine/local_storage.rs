@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use hivemind_types::internal::{ContentDigest, Difference, FileId, Files};
 use hivemind_types::time::Time;
+use hivemind_types::{ContentDigest, Difference, FileId, Files};
 
 /// The part of a [`StateMachine`](crate::StateMachine) that may differ between nodes. The defaults
 /// suit a state in memory.

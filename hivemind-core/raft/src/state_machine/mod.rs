@@ -4,9 +4,9 @@ pub(crate) mod catch_up;
 pub(crate) mod encoding;
 pub(crate) mod local_storage;
 
+use hivemind_types::ReadError;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{GroupId, Index, NodeId, ProposalId};
-use hivemind_types::internal::ReadError;
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
@@ -181,11 +181,9 @@ impl From<NotApplied> for Outcome {
         match reason {
             NotApplied::NoLeader => Outcome::Refused(Refusal::Degraded),
             NotApplied::Busy => Outcome::Refused(Refusal::Busy),
-            NotApplied::TooLarge { bytes, limit } => {
-                Outcome::Refused(Refusal::Invalid {
-                    reason: format!("the command has {bytes} bytes, more than {limit}"),
-                })
-            }
+            NotApplied::TooLarge { bytes, limit } => Outcome::Refused(Refusal::Invalid {
+                reason: format!("the command has {bytes} bytes, more than {limit}"),
+            }),
             NotApplied::Unknown => Outcome::OutcomeUnknown,
         }
     }

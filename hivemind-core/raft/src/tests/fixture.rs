@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::ReadError;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{BootNonce, GroupId, Index, NodeId, ProposalId};
-use hivemind_types::internal::ReadError;
 use hivemind_types::keys::Keys;
 use hivemind_types::rng::Rng;
 use hivemind_types::settings::Settings;
@@ -216,7 +216,6 @@ pub(crate) struct Node {
 
 impl Node {
     fn new(group: RaftGroup<Numbers>, host: Host) -> Self {
-        
         Node {
             group,
             host,

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{File, FileError, FileId, FileReader, FileWriter, Files};
 use hivemind_types::time::Time;
+use hivemind_types::{File, FileError, FileId, FileReader, FileWriter, Files};
 
 use crate::{RequestTimer, SnapshotChunk, SnapshotChunkRequest, TooManyAttempts};
 

@@ -18,8 +18,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{Digest256, NodeId};
-use hivemind_types::internal::{FileError, Files};
 use hivemind_types::time::Time;
+use hivemind_types::{FileError, Files};
 
 use self::file_transfer::{FileReceiver, Next};
 use crate::group_core::GroupCore;
@@ -227,7 +227,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
         receiver.files.pause();
         receiver.index = offer.index();
 
-        let can_catch_up =  !receiver.has_mismatch;
+        let can_catch_up = !receiver.has_mismatch;
         let plan = self
             .core
             .state
@@ -264,7 +264,9 @@ impl<S: StateMachine> TransferHandler<'_, S> {
             .is_some_and(|receiver| receiver.proven == Some(own))
         {
             CatchUpProof::Earlier
-        } else { CatchUpProof::Digests }
+        } else {
+            CatchUpProof::Digests
+        }
     }
 
     /// Call this after each message of a transfer, and at each tick.

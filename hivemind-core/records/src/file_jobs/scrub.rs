@@ -65,7 +65,7 @@ impl Verifier {
         if std::mem::take(&mut self.is_requested) || is_full_check_due {
             let mut all = all();
             // This keeps the order of their turns.
-            all.sort_by_key(|file| file.verified_at());
+            all.sort_by_cached_key(|file| file.verified_at());
             self.start(files, all);
             return None;
         }

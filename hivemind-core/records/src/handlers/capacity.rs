@@ -9,7 +9,7 @@
 //! The limit is never below 256 MiB, which a small disk may not have. So the leader also compares
 //! each stream with the free space.
 
-use hivemind_types::internal::GroupOutcome;
+use hivemind_types::GroupOutcome;
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};

@@ -75,7 +75,6 @@ pub(crate) fn own_event(
         .transpose()?)
 }
 
-
 fn first_token(subject: &Subject) -> &str {
     subject.as_str().split('.').next().unwrap_or_default()
 }

@@ -69,7 +69,7 @@ pub(crate) fn restore(
 ) -> Result<u32, Fault> {
     // The backup may be from before a recovery.
     entries.retain(|entry| !streams.revisions.is_undone(entry.record.revision));
-    entries.sort_by_key(|entry| entry.record.revision);
+    entries.sort_unstable_by_key(|entry| entry.record.revision);
     entries.dedup_by_key(|entry| entry.record.revision);
     streams.change(name, |stream| Ok(stream.restore_lost(entries)?))
 }

@@ -48,14 +48,14 @@ pub(crate) fn next_command(
     capacity: &Capacity<'_>,
     has_feature: &dyn Fn(&str) -> bool,
 ) -> Option<Vec<u8>> {
-    let has_passed_gate = || feature::GATED.iter().all(|name| has_feature(name));
-let begin = |rules| Some(Operation::BeginRules { rules });
-let command = match rules {
-Rules::First if has_passed_gate() => begin(Rules::Versions),
-Rules::First => None,
-Rules::Versions if has_passed_gate() => begin(Rules::Sessions),
-Rules::Sessions if has_passed_gate() => begin(Rules::Records3),
-Rules::Records3 if has_feature(feature::V0_2_0) => Some(Operation::BeginJobRules {}),
+    let has_passed_gate = || feature::has_passed_gate(has_feature);
+    let begin = |rules| Some(Operation::BeginRules { rules });
+    let command = match rules {
+        Rules::First if has_passed_gate() => begin(Rules::Versions),
+        Rules::First => None,
+        Rules::Versions if has_passed_gate() => begin(Rules::Sessions),
+        Rules::Sessions if has_passed_gate() => begin(Rules::Records3),
+        Rules::Records3 if has_feature(feature::V0_2_0) => Some(Operation::BeginJobRules {}),
         _ => capacity
             .excess_history()
             .map(|bytes| Operation::TrimHistory { bytes }),

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Timestamp;
 

@@ -216,7 +216,7 @@ impl<'a> Reader<'a> {
         let rights = self
             .streams
             .rights_for_key(self.access, right, stream, query.key_prefix())?;
-        if query.shown_log().is_some()  {
+        if query.shown_log().is_some() {
             self.data
                 .protected_logs
                 .check_access(self.streams, stream, self.access)?;

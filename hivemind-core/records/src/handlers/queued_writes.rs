@@ -36,10 +36,10 @@ fn not_a_log(stream: &StreamName) -> Refusal {
 
 impl QueuedBatch {
     /// Checks all that does not depend on the data of the region. A host calls it before it queues
-/// the events, and the leader again.
-///
-/// # Errors
-/// Why the region refuses the events from a caller with these permissions.
+    /// the events, and the leader again.
+    ///
+    /// # Errors
+    /// Why the region refuses the events from a caller with these permissions.
     pub fn check(&self, access: &Access<'_>) -> Result<(), Refusal> {
         if is_built_in_table(&self.stream) {
             return Err(not_a_log(&self.stream));

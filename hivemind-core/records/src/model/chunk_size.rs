@@ -3,10 +3,9 @@
 
 use std::time::Duration;
 
+use hivemind_types::Piece;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::Piece;
-
 
 use super::limits::MAX_BODY_BYTES;
 
@@ -34,7 +33,7 @@ const MAX_FACTOR: u64 = 4;
 /// Whether a node fetches its caches of a region's tables in chunks, because they cross the link of
 /// its ship.
 pub fn reads_in_chunks(node: NodeId, region: &str, state: &ClusterState) -> bool {
-    state.is_aboard(node)  && state.local_region(region, node).is_none()
+    state.is_aboard(node) && state.local_region(region, node).is_none()
 }
 
 /// Fits the bytes that a transfer has under way to its link. It measures time, so transfers that

@@ -7,8 +7,8 @@
 //! *lead* over the date. That much of the jumps has never passed, so it stays here also after a
 //! confirmation.
 
-pub use hivemind_types::internal::{KnownDate, MAX_CLOCK_STEP_MS};
 use hivemind_types::time::Timestamp;
+pub use hivemind_types::{KnownDate, MAX_CLOCK_STEP_MS};
 use serde::{Deserialize, Serialize};
 
 /// A lead of up to this many milliseconds comes from delays and from small differences between

@@ -18,11 +18,11 @@ pub use attributes::{Attributes, Entry, SessionId, SessionIdError};
 pub use chunk_size::{ChunkSize, reads_in_chunks};
 pub use config::{ConsumerConfig, ReaderSecret, StreamConfig};
 pub use delivery::{Delivery, FailedRecord, Settlement};
-pub(crate) use hivemind_types::internal::{
+pub(crate) use hivemind_types::{
     ACME_TABLE, CHUNKS_TABLE, EffectHash, RangeSums, RevisionExt, RevisionSetExt, built_in_name,
     hash_of, hash_of_all,
 };
-pub use hivemind_types::internal::{
+pub use hivemind_types::{
     Piece, Revision, RevisionSet, SESSIONS_TABLE, StreamName, StreamNameError,
 };
 pub use lease::HeldLease;

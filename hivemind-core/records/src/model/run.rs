@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::{RolloutExt as _, is_reboot};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::imbl_serde;
 use hivemind_types::wire::run::{
     End, Progress, RunId, RunSpec, SignedRun, TargetResult, TargetState,
 };
+use hivemind_types::{RolloutExt as _, is_reboot};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,8 @@
 //! What a Raft group needs of the data that it replicates.
 
 use bytes::Bytes;
+use hivemind_types::Symptom;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::internal::Symptom;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Timestamp;
 use serde::de::DeserializeOwned;
@@ -14,7 +14,7 @@ use crate::state::run_table::RunTable;
 use crate::storage::ReadError;
 
 pub use super::command_context::CommandContext;
-pub use hivemind_types::internal::GroupOutcome;
+pub use hivemind_types::GroupOutcome;
 
 /// Data that a group replicates. Clones must be cheap, because a snapshot is encoded from a clone.
 pub trait ReplicatedData: Clone + Send + 'static {

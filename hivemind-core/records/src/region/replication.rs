@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::internal::{GroupOutcome, Symptom};
 use hivemind_types::time::Timestamp;
+use hivemind_types::{GroupOutcome, Symptom};
 
 use super::file_backed::FileBacked;
 use super::replicated_data::ReplicatedData;
@@ -13,6 +13,7 @@ use crate::handlers::queries::{self, Reader};
 use crate::handlers::{apply_batch, maintenance, problems, results};
 use crate::model::{ReadStart, RegionTopic, Revision};
 use crate::request::access::{Access, AccessRules};
+use crate::state::run_table::RunTable;
 
 use crate::request::{Operation, Query, wire};
 use crate::state::snapshot;
@@ -121,12 +122,7 @@ impl ReplicatedData for RegionState {
         Some(wire::encode_operation(&Operation::BeginTerm {}))
     }
 
-    fn answer(
-        &self,
-        query: &mut Query,
-        may_wait: bool,
-        access: &Access<'_>,
-    ) -> Option<Vec<u8>> {
+    fn answer(&self, query: &mut Query, may_wait: bool, access: &Access<'_>) -> Option<Vec<u8>> {
         self.try_answer(query, may_wait, access)
             .unwrap_or_else(raise)
     }
@@ -138,9 +134,9 @@ impl ReplicatedData for RegionState {
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
         self.encoded_answer(query, may_wait, access)
-}
+    }
 
-fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
+    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
         self.try_answer_later(query, access).unwrap_or_else(raise)
     }
 
@@ -249,6 +245,10 @@ fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
             data: snapshot::decode(bytes)?,
             jobs: None,
         })
+    }
+
+    fn run_table(&self) -> Option<&RunTable> {
+        Some(self.runs())
     }
 
     fn file_backed(&self) -> Option<&dyn FileBacked> {

@@ -103,7 +103,7 @@ pub enum Proof {
     /// It compares digests, and fetches the ranges that differ. The leader needs a
     /// [`SnapshotSource`](crate::SnapshotSource).
     Digests,
-    /// It fetches them all, and compares each. Released versions support that.
+    /// It fetches them all, and compares each.   That is the way on if digests cannot decide.
     Records,
     /// The own state is the unchanged result of a catch-up with the same leader.
     Earlier,

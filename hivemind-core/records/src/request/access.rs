@@ -24,6 +24,7 @@ use hivemind_types::ids::{Index, NodeId, NodeName};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Credential, CredentialId, Label, PresentedSecret, Right};
+use hivemind_types::wire::feature;
 use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::grants::{Grant, Grants};
 use hivemind_types::wire::member_info::MemberInfo;
@@ -352,7 +353,6 @@ impl<'a> Access<'a> {
             .is_some_and(|member| !state.restarting().contains_key(&member.node))
     }
 
-
     /// Whether this host has sent the request, with any permissions.
     pub(crate) fn is_from_queue_of(&self, host: &NodeName) -> bool {
         self.origin.is_none_or(|(rules, node)| {
@@ -511,6 +511,11 @@ impl AccessRules {
     /// Whether the cluster has enabled a feature.
     pub fn has_feature(&self, name: &str) -> bool {
         self.features.iter().any(|feature| feature.as_str() == name)
+    }
+
+    /// Whether the cluster has all features that this version needs.
+    pub fn has_passed_gate(&self) -> bool {
+        feature::has_passed_gate(&|name| self.has_feature(name))
     }
 
     pub(crate) fn name_of(&self, member: NodeId) -> Option<NodeName> {

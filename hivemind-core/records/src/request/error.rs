@@ -229,11 +229,11 @@ impl Refusal {
     }
 
     /// Whether the request needs records that no voter can read. The caller is not at fault.
-pub fn is_about_lost_records(&self) -> bool {
-matches!(self, Refusal::LostRecords(_))
-}
+    pub fn is_about_lost_records(&self) -> bool {
+        matches!(self, Refusal::LostRecords(_))
+    }
 
-/// The command is not possible in this stream.
+    /// The command is not possible in this stream.
     pub(crate) fn unsuitable(stream: &StreamName, reason: &str) -> Self {
         Refusal::InvalidSubject {
             text: stream.to_string(),

@@ -22,7 +22,9 @@ use super::runs::{RunAnswer, RunCommand, RunError, RunQuery};
 use super::session::SessionCommand;
 use super::transaction::{Outcome, Transaction};
 use crate::model::{
-    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, Entry, FailedRecord, NewRecord, ReadStart, ReaderSecret, Record, Revision, RevisionSet, SessionId, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+    ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, Entry, FailedRecord, NewRecord,
+    ReadStart, ReaderSecret, Record, Revision, RevisionSet, SessionId, Settlement, StreamConfig,
+    StreamName, StreamStatus, Subject, SubjectFilter,
 };
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -266,43 +268,18 @@ pub enum LaterAnswer {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum RegionError {
-    NoSuchStream {
-        stream: StreamName,
-    },
-    StreamExists {
-        stream: StreamName,
-    },
+    NoSuchStream { stream: StreamName },
+    StreamExists { stream: StreamName },
     OtherKind,
-    NoSuchConsumer {
-        consumer: StreamName,
-    },
-    Conflict {
-        subject: Subject,
-        found: Revision,
-    },
-    InvalidSubject {
-        text: String,
-        reason: String,
-    },
-    NotATable {
-        what: String,
-    },
-    TooMany {
-        what: String,
-        limit: u64,
-    },
-    BodyTooLarge {
-        bytes: u64,
-        limit: u64,
-    },
-    TooLarge {
-        what: String,
-        size: u64,
-        limit: u64,
-    },
+    NoSuchConsumer { consumer: StreamName },
+    Conflict { subject: Subject, found: Revision },
+    InvalidSubject { text: String, reason: String },
+    NotATable { what: String },
+    TooMany { what: String, limit: u64 },
+    BodyTooLarge { bytes: u64, limit: u64 },
+    TooLarge { what: String, size: u64, limit: u64 },
     InvalidDeletion,
     Empty,
     Denied(AccessError),
     Run(RunError),
 }
-

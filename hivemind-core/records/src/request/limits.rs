@@ -24,8 +24,6 @@ pub(crate) fn author_of_reader(reader: &str) -> &str {
 }
 
 impl Operation {
-
-
     /// Checks the size of each part. The region checks the rest.
     pub(crate) fn check_limits(&self) -> Result<(), Refusal> {
         let at_most = Refusal::at_most;
@@ -113,4 +111,3 @@ impl Operation {
         }
     }
 }
-

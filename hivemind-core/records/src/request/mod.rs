@@ -5,13 +5,13 @@
 
 pub mod access;
 pub(crate) mod browse;
+mod codec;
 pub(crate) mod declaration;
 pub(crate) mod entries;
 pub(crate) mod error;
-mod codec;
+pub(crate) mod key_rights;
 #[cfg(any(test, feature = "testing"))]
 pub mod layouts;
-pub(crate) mod key_rights;
 pub(crate) mod limits;
 pub(crate) mod operations;
 pub(crate) mod private_logs;
@@ -19,10 +19,10 @@ pub(crate) mod protection;
 pub(crate) mod queries;
 pub(crate) mod queue;
 pub(crate) mod replay;
-mod rules;
 pub(crate) mod reply;
 pub(crate) mod reply_parts;
 pub(crate) mod retry;
+mod rules;
 pub(crate) mod runs;
 pub(crate) mod session;
 
@@ -33,9 +33,9 @@ pub mod wire;
 
 pub(crate) use self::declaration::NeededRight;
 pub use self::error::{LostRecords, Prohibition, Refusal};
-pub use self::rules::Rules;
 pub use self::operations::{Operation, OperationRetry};
 pub use self::queries::{Query, QueryRetry};
 pub(crate) use self::reply::FromReply;
 pub use self::reply::{Reply, Request};
 pub use self::reply_parts::{Fetched, Page, Readiness, Written};
+pub use self::rules::Rules;

@@ -276,7 +276,6 @@ requests! {
 }
 
 impl Operation {
-
     /// Whether it only starts a TTL or a timeout again.
     pub(crate) fn is_renewal(&self) -> bool {
         self.retry() == Again

@@ -28,7 +28,7 @@ pub(crate) fn check_short(text: &str, separator: char) -> Result<(), Refusal> {
     if text.len() > SHORT_BYTES {
         return Err(needs_feature(text));
     }
-for filter in text.split(' ') {
+    for filter in text.split(' ') {
         let path = without_mark_prefix(filter, separator);
         if path.split(separator).count() > SHORT_TOKENS {
             return Err(needs_feature(text));

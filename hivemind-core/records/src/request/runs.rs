@@ -11,8 +11,8 @@ use hivemind_types::wire::target_tree::TargetTree;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::access::{Access, AccessError};
 use super::Rules;
+use super::access::{Access, AccessError};
 use crate::model::{RUNS_STREAM, RunSummary, SubjectFilter, Target};
 
 /// A change of the runs.

@@ -61,9 +61,9 @@ pub(crate) fn borrow_operation(command: &Bytes) -> Option<Operation> {
 pub fn kind_of(command: &[u8]) -> u16 {
     match *command {
         [marker @ (NUMBERED | MARKER), number, ..] => u16::from_be_bytes([marker, number]),
-[number, ..] => number.into(),
-[] => 0,
-}
+        [number, ..] => number.into(),
+        [] => 0,
+    }
 }
 
 /// Encodes a query.
@@ -128,8 +128,8 @@ fn encode_numbered(reply: &Result<Reply, Refusal>) -> Option<Vec<u8>> {
     match reply {
         Ok(Reply::Encoded(value)) => Some([&[NUMBERED], value.as_slice()].concat()),
         Err(refusal) if !replies::has_refusal(refusal) => Some(codec::encode(&(REFUSAL, refusal))),
-_ => None,
-}
+        _ => None,
+    }
 }
 
 fn decode_numbered(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
@@ -138,7 +138,7 @@ fn decode_numbered(bytes: &[u8]) -> Option<Result<Reply, Refusal>> {
         [REFUSAL, refusal @ ..] => {
             let refusal = codec::decode::<Refusal, MAX_REPLY_BYTES>(refusal).ok()?;
             // No refusal has two encodings.
-(!replies::has_refusal(&refusal)).then_some(Err(refusal))
+            (!replies::has_refusal(&refusal)).then_some(Err(refusal))
         }
         _ => None,
     }

@@ -2,7 +2,7 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
-pub use hivemind_types::internal::{Agreement, ContentDigest, Difference};
+pub use hivemind_types::{Agreement, ContentDigest, Difference};
 
 use super::data::RegionData;
 use crate::model::{StreamName, hash_of};

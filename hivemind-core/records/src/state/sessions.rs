@@ -19,15 +19,14 @@ use crate::model::{
 };
 use crate::request::access::{Access, AccessRules, CredentialTie, MemberTie};
 use crate::request::error::Fault;
-use crate::request::session::{Session, SessionCommand};
 use crate::request::replay::MAX_UNOWNED_SESSIONS;
+use crate::request::session::{Session, SessionCommand};
 use crate::request::{Refusal, Rules};
 use crate::stream::map::StreamMap;
 
 /// The maximum number of sessions in a region. An owner gets a further one only while it has fewer
 /// than are free.
 const MAX_SESSIONS: usize = 100_000;
-
 
 /// The maximum number of sessions that one command ends or ties again.
 const MAX_ENDED: usize = 1_000;

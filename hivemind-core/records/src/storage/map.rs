@@ -232,7 +232,7 @@ impl<K: Key, V: Value> Map<K, V> {
             take(key.clone(), value.clone())?;
         }
         let mut parts = self.parts.clone();
-        parts.sort_by_key(Part::id);
+        parts.sort_unstable_by_key(Part::id);
         for part in &parts {
             let mut scan = Scan::once(std::slice::from_ref(part));
             while let Some(position) = scan.next()? {

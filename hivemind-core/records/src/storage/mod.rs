@@ -34,7 +34,7 @@ pub(crate) use binding::{FileIdentity, Layout};
 pub(crate) use file_repair::{Evidence, FileRepair, KeyRange};
 #[cfg(any(test, feature = "testing"))]
 pub use fixture::MemoryFiles;
-pub use hivemind_types::internal::{
+pub use hivemind_types::{
     DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, Pass,
     ReadError, Sizes,
 };

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_types::internal::pace_writer;
+use hivemind_types::pace_writer;
 
 use super::binding::Binding;
 use super::block::{BlockBuilder, Entry, Place};

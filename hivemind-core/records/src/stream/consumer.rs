@@ -545,7 +545,7 @@ impl Consumer {
                 attempt: pending.attempts,
             })
             .collect();
-        deliveries.sort_by_key(|delivery| delivery.revision);
+        deliveries.sort_unstable_by_key(|delivery| delivery.revision);
         for (revision, pending) in changed {
             self.pending.set(revision, Some(pending));
         }

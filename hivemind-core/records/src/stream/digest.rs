@@ -2,7 +2,7 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
-use hivemind_types::internal::StreamDigest;
+use hivemind_types::StreamDigest;
 use hivemind_types::time::Timestamp;
 use serde::Serialize;
 

@@ -10,7 +10,7 @@ use crate::access::AccessRules;
 use crate::model::ACME_TABLE;
 
 /// Whether a voter, a proxy without grants, and a host with all grants have a permission.
-fn rights( are_grants_on: bool, right: Right) -> [bool; 3] {
+fn rights(are_grants_on: bool, right: Right) -> [bool; 3] {
     let mut members = [(1, "eu1"), (2, "proxy1"), (3, "web1")].map(|(number, name)| {
         let mut member = named_member(number, name);
         member.grants = Grants::default();
@@ -36,7 +36,7 @@ fn rights( are_grants_on: bool, right: Right) -> [bool; 3] {
 fn only_voters_and_proxies_use_the_table() {
     for are_grants_on in [true, false] {
         for right in [Right::Read, Right::Write] {
-            assert_eq!(rights( are_grants_on, right), [true, true, false]);
+            assert_eq!(rights(are_grants_on, right), [true, true, false]);
         }
     }
 }

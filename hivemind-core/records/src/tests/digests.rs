@@ -4,9 +4,9 @@ use hivemind_types::rng::Rng;
 
 use super::repairs::{voters, work};
 use super::*;
-use crate::{Agreement, ContentDigest, Difference, Digester, distrust_records};
 use crate::model::{RangeSums, RevisionSetExt as _};
 use crate::state::digest::RegionScan;
+use crate::{Agreement, ContentDigest, Difference, Digester, distrust_records};
 
 fn compare(one: &RegionState, other: &RegionState) -> Agreement {
     Digester::digest_now(one).compare(&Digester::digest_now(other))

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::{TestRegion, name, select};
-use crate::{Operation, effects_of, wire};
 use crate::replicated_data::ReplicatedData as _;
 use crate::{ConsumerConfig, NewRecord, Revision, Settlement, StreamConfig, Subject};
+use crate::{Operation, effects_of, wire};
 
 fn create(stream: &str, max_records: u64) -> Operation {
     let config = StreamConfig {

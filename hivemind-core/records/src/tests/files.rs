@@ -317,7 +317,7 @@ fn check_encoding(format: Format, rules: Rules) {
         layout: Layout::Plain,
         ..TestRegion::new()
     };
-test.begin_rules_up_to(rules);
+    test.begin_rules_up_to(rules);
     test.use_files();
     for number in 0..12 {
         test.write(

@@ -21,10 +21,7 @@ fn needs_feature(refusal: &Refusal) -> bool {
 #[test]
 fn a_key_can_have_4_kib_as_its_user_writes_it() {
     for key in longest_keys() {
-        assert!(
-            Subject::key(&key).is_ok()
-                && Subject::key(&format!("{}{key}", PROTECTED)).is_ok()
-        );
+        assert!(Subject::key(&key).is_ok() && Subject::key(&format!("{}{key}", PROTECTED)).is_ok());
         assert_eq!(
             Subject::key(&format!("{key}/")),
             Err(SubjectError::Length { length: 4_097 })
@@ -64,7 +61,7 @@ fn long_keys_survive_files_restarts_and_whole_snapshots() {
 fn under_the_old_rules_no_command_stores_a_long_subject() {
     let mut test = TestRegion::new();
     test.begin_rules_up_to(Rules::Sessions);
-test.put("kv", &"k".repeat(512), "fits");
+    test.put("kv", &"k".repeat(512), "fits");
     test.put("kv", &["a"; 32].join("/"), "fits");
     for key in ["k".repeat(513), ["a"; 33].join("/")] {
         let config = ConsumerConfig {
@@ -101,8 +98,9 @@ test.put("kv", &"k".repeat(512), "fits");
                 test.region.check(command, u64::MAX, &Access::FULL).is_err(),
                 is_undecodable
             );
-            let refusal = decode_result(&test.region.apply(command, Timestamp(test.now))).unwrap_err();
-assert!(needs_feature(&refusal), "{refusal}");
+            let refusal =
+                decode_result(&test.region.apply(command, Timestamp(test.now))).unwrap_err();
+            assert!(needs_feature(&refusal), "{refusal}");
         }
     }
     assert_eq!(test.newest("kv", ">").len(), 2);

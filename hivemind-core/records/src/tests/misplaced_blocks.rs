@@ -3,9 +3,9 @@
 use hivemind_types::testing::Format;
 
 use super::*;
-use crate::{assume_intact_files, keys_with_wrong_values};
 use crate::state::file_identities::{self, FileIdentities};
 use crate::storage::{FileId, Merge, Part};
+use crate::{assume_intact_files, keys_with_wrong_values};
 
 const LAYOUTS: [Layout; 2] = [Layout::Plain, Layout::Bound];
 const RECORDS: usize = 40;

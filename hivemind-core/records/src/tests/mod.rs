@@ -51,8 +51,9 @@ impl RegionState {
         may_wait: bool,
     ) -> Result<Option<Result<Reply, Refusal>>, store::ReadError> {
         let bytes = match request::wire::is_plain(query) {
-true => self.try_answer(query, may_wait, &Access::FULL)?,
-false => { let encoded = request::wire::encode_query(query);
+            true => self.try_answer(query, may_wait, &Access::FULL)?,
+            false => {
+                let encoded = request::wire::encode_query(query);
                 let bytes = self.try_answer_later(&encoded, &Access::FULL)?;
                 Some(bytes.expect("queries decode"))
             }
@@ -103,15 +104,16 @@ impl TestRegion {
     }
 
     /// Begins the rules up to these, as the leader of an earlier version did.
-fn begin_rules_up_to(&mut self, last: Rules) {
-for rules in [Rules::Versions, Rules::Sessions, Rules::Records3] {
-if rules <= last {
-self.apply_unchecked(&Operation::BeginRules { rules }).unwrap();
-}
-}
-}
+    fn begin_rules_up_to(&mut self, last: Rules) {
+        for rules in [Rules::Versions, Rules::Sessions, Rules::Records3] {
+            if rules <= last {
+                self.apply_unchecked(&Operation::BeginRules { rules })
+                    .unwrap();
+            }
+        }
+    }
 
-fn use_files(&mut self) {
+    fn use_files(&mut self) {
         self.region
             .open(&(Arc::new(self.files.clone()) as Arc<dyn Files>));
         self.region.allow_repairs();

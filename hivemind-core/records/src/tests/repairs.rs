@@ -9,11 +9,9 @@ use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Time;
 
 use super::*;
-use crate::{
-    Digester, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof,
-};
 use crate::repair::{Answer, CatchUp, CatchUpStep, Plan, Question, Repair, Situation};
 use crate::storage::{FileId, FileReader, Part};
+use crate::{Digester, Proof, SnapshotSource, has_dropped_records, has_other_history, set_proof};
 
 const SEEDS: u64 = 12;
 

@@ -1,8 +1,8 @@
 //! Turns that pause, lose their host, or fail after their end. The region is loaded from its
 //! snapshot after each step.
 
+use hivemind_types::idle_label;
 use hivemind_types::ids::{ClusterId, Digest256, NodeName};
-use hivemind_types::internal::idle_label;
 use hivemind_types::testing::Format;
 use hivemind_types::testing::fixture::FakeKeys;
 use hivemind_types::wire::host_selector::HostDescription;
@@ -11,10 +11,10 @@ use hivemind_types::wire::run::{
 };
 
 use super::*;
-use crate::{RolloutProgress, Rollouts, TurnChange};
 use crate::model::TurnMark;
 use crate::request::{Operation, Query, Reply, wire};
 use crate::state::run_table::turn_changes::{self, SavedMarks};
+use crate::{RolloutProgress, Rollouts, TurnChange};
 
 const HOSTS: [&str; 3] = ["a", "b", "c"];
 

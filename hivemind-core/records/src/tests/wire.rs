@@ -6,7 +6,11 @@ use hivemind_types::testing::Sampler;
 use serde::de::DeserializeOwned;
 
 use super::*;
-use crate::layouts::{LaterAnswer, LaterCommand, LaterQuery, RegionAnswer, RegionCommand, RegionError, RegionQuery, RegionResult, ResultWithRecords};
+use crate::layouts::{
+    LaterAnswer, LaterCommand, LaterQuery, RegionAnswer, RegionCommand, RegionError, RegionQuery,
+    RegionResult, ResultWithRecords,
+};
+use crate::wire;
 
 fn marked(value: &impl serde::Serialize) -> Vec<u8> {
     codec::encode(&(200_u8, value))
@@ -53,10 +57,10 @@ fn each_released_command_keeps_its_bytes() {
         let operation = wire::decode_operation(&bytes).unwrap();
         assert_eq!(wire::encode_operation(&operation), bytes, "{command:?}");
         assert!(operation.rules() > Rules::First, "{command:?}");
-// The layout of a step has the bytes of its operation.
-if !matches!(command, LaterCommand::Once { .. }) {
-assert_same_fields(&command, &operation);
-}
+        // The layout of a step has the bytes of its operation.
+        if !matches!(command, LaterCommand::Once { .. }) {
+            assert_same_fields(&command, &operation);
+        }
     }
 }
 
@@ -84,10 +88,10 @@ fn each_released_query_keeps_its_bytes() {
     for bytes in first.chain(samples::<LaterQuery>().map(|query| marked(&query))) {
         let query = wire::decode_query(&bytes).unwrap();
         assert_eq!(wire::encode_query(&query), bytes, "{query:?}");
-}
-for query in samples::<RegionQuery>() {
-assert_same_fields(&query, &wire::decode_query(&codec::encode(&query)).unwrap());
-}
+    }
+    for query in samples::<RegionQuery>() {
+        assert_same_fields(&query, &wire::decode_query(&codec::encode(&query)).unwrap());
+    }
 }
 
 #[test]
@@ -118,58 +122,59 @@ fn each_released_reply_keeps_its_bytes() {
 #[test]
 fn each_refusal_keeps_its_name_and_fields() {
     for error in samples::<RegionError>() {
-        let refusal = wire::decode_result(&codec::encode(&(3_u8, &error))).unwrap().unwrap_err();
+        let refusal = wire::decode_result(&codec::encode(&(3_u8, &error)))
+            .unwrap()
+            .unwrap_err();
         assert_eq!(format!("{refusal:?}"), format!("{error:?}"));
     }
 }
 
-    #[test]
-    fn the_encoding_of_later_requests_is_as_released() {
-        let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8)
-            .with::<LaterCommand>("Command");
-        let added = [
-            "LaterCommand::BeginPacing",
-            "LaterCommand::Purge",
-            "LaterCommand::MarkLost",
-            "LaterCommand::RestoreLost",
-            "LaterCommand::GiveUpLost",
-            "LaterCommand::OwnedSession",
-            "LaterCommand::ProtectLog",
-            "LaterCommand::Once",
-            "LaterCommand::SaveAnswer",
-            "LaterQuery::Losses",
-            "LaterQuery::SavedAnswer",
-            "LaterQuery::IsProtected",
-            "LaterQuery::OwnEvent",
-            "LaterAnswer::SavedAnswer",
-            "LaterAnswer::IsProtected",
-            "LaterAnswer::OwnEvent",
-            "LaterAnswer::Losses",
-        ];
-        let format = added.into_iter().fold(format, |format, variant| {
-            format.with_added_variant(variant, "it needs the feature records-3")
-        });
-        let added = [
-            "LaterCommand::WriteQueued",
-            "LaterCommand::ReportQueue",
-            "LaterCommand::RenewTies",
-            "LaterQuery::Queues",
-            "LaterQuery::RevisionBefore",
-            "LaterQuery::OwnSessions",
-            "LaterAnswer::Queues",
-            "LaterAnswer::Revision",
-            "LaterAnswer::OwnSessions",
-        ];
-        let format = added.into_iter().fold(format, |format, variant| {
-            format.with_added_variant(variant, "it needs the feature sites")
-        });
-        format
-            .with::<LaterQuery>("Query")
-            .with::<LaterAnswer>("Answer")
-            .with::<ResultWithRecords>("Result")
-            .assert_unchanged();
-    }
-
+#[test]
+fn the_encoding_of_later_requests_is_as_released() {
+    let format = hivemind_types::testing::Format::new("later-region-requests", 1_u8)
+        .with::<LaterCommand>("Command");
+    let added = [
+        "LaterCommand::BeginPacing",
+        "LaterCommand::Purge",
+        "LaterCommand::MarkLost",
+        "LaterCommand::RestoreLost",
+        "LaterCommand::GiveUpLost",
+        "LaterCommand::OwnedSession",
+        "LaterCommand::ProtectLog",
+        "LaterCommand::Once",
+        "LaterCommand::SaveAnswer",
+        "LaterQuery::Losses",
+        "LaterQuery::SavedAnswer",
+        "LaterQuery::IsProtected",
+        "LaterQuery::OwnEvent",
+        "LaterAnswer::SavedAnswer",
+        "LaterAnswer::IsProtected",
+        "LaterAnswer::OwnEvent",
+        "LaterAnswer::Losses",
+    ];
+    let format = added.into_iter().fold(format, |format, variant| {
+        format.with_added_variant(variant, "it needs the feature records-3")
+    });
+    let added = [
+        "LaterCommand::WriteQueued",
+        "LaterCommand::ReportQueue",
+        "LaterCommand::RenewTies",
+        "LaterQuery::Queues",
+        "LaterQuery::RevisionBefore",
+        "LaterQuery::OwnSessions",
+        "LaterAnswer::Queues",
+        "LaterAnswer::Revision",
+        "LaterAnswer::OwnSessions",
+    ];
+    let format = added.into_iter().fold(format, |format, variant| {
+        format.with_added_variant(variant, "it needs the feature sites")
+    });
+    format
+        .with::<LaterQuery>("Query")
+        .with::<LaterAnswer>("Answer")
+        .with::<ResultWithRecords>("Result")
+        .assert_unchanged();
+}
 
 /// Checks that a refusal travels as an invalid subject with these texts. Returns it as its receiver
 /// sees it.
@@ -287,8 +292,11 @@ fn no_invalid_key_passes_for_lost_records_or_a_denial() {
         else {
             panic!("{key} is valid")
         };
-        assert!(matches!(refusal, Refusal::InvalidSubject { .. }), "{refusal:?}");
-}
+        assert!(
+            matches!(refusal, Refusal::InvalidSubject { .. }),
+            "{refusal:?}"
+        );
+    }
 }
 
 #[test]

@@ -183,7 +183,7 @@ impl ServiceEntry {
             .filter_map(|tag| names::plain_label(tag))
             .collect();
         if self.id.is_some() {
-            labels.sort();
+            labels.sort_unstable();
         }
         let mut seen = std::collections::BTreeSet::new();
         labels.retain(|label| seen.insert(label.clone()));

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use hivemind_types::PortProbes;
 use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::internal::PortProbes;
 use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
+use hivemind_types::PortProbes;
 use hivemind_types::ids::{NodeId, NodeName};
-use hivemind_types::internal::PortProbes;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
 use imbl::OrdMap;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::{HostProbes, PortProbes, PortState};
 use hivemind_types::time::Time;
+use hivemind_types::{HostProbes, PortProbes, PortState};
 
 use super::probe_plan::{PlannedHost, ProbePlan};
 
@@ -133,7 +133,7 @@ impl ProbeSchedule {
         }
         self.has_started |= has_all_results;
         // Machines that have been dead for long must not delay a first result.
-        due.sort_by_key(|(.., port)| (port.first_probed_at.is_some(), port.due));
+        due.sort_by_cached_key(|(.., port)| (port.first_probed_at.is_some(), port.due));
         let mut probes = Vec::new();
         for (name, address, timeout, port) in due.into_iter().take(MAX_PER_ROUND) {
             // Half of the sockets stay free for first probes.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use hivemind_types::internal::{ANNOUNCED_SECTION, ShipInterest};
-use hivemind_types::wire::host_config::{self, HostConfig};
+use hivemind_types::ShipInterest;
+use hivemind_types::wire::host_config::{self, ANNOUNCED_SECTION, HostConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::host_services::HostServices;
@@ -48,7 +48,7 @@ fn includes(labels: Option<&BTreeSet<String>>, name: &str) -> bool {
     labels.is_none_or(|labels| labels.contains(&names::label(name)))
 }
 
-/// See [`UsedPart`](hivemind_types::internal::UsedPart). A section that is invalid or of an unknown
+/// See [`UsedPart`](hivemind_types::UsedPart). A section that is invalid or of an unknown
 /// kind counts as a whole.
 pub fn used_part(
     interest: &ShipInterest,

@@ -8,10 +8,10 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{PortProbes, PortState};
 use hivemind_types::view::View;
 use hivemind_types::wire::host_config::SignedConfig;
 use hivemind_types::wire::member_info::MemberInfo;
+use hivemind_types::{PortProbes, PortState};
 
 use super::choice::HealthRank;
 use super::host::{CatalogHost, CatalogInstance};
@@ -29,7 +29,7 @@ pub struct SilentHost {
     pub last_heard: CatalogHost,
     /// Its last config.
     pub config: Option<Arc<SignedConfig>>,
-    /// See [`HostProbes::is_suspect`](hivemind_types::internal::HostProbes::is_suspect).
+    /// See [`HostProbes::is_suspect`](hivemind_types::HostProbes::is_suspect).
     pub(super) is_suspect: bool,
     is_restarting: bool,
     is_on_this_machine: bool,

@@ -146,7 +146,7 @@ impl Delivery {
         self.due_at = now + ELECTION_DELAY;
     }
 
-    /// Call this when the request is due. 
+    /// Call this when the request is due.
     pub(super) fn next_step(&mut self, can_request_status: bool, ctx: &Context<'_>) -> Step {
         debug_assert!(
             self.due_at <= ctx.now.time,

@@ -10,9 +10,8 @@ use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_membership::protocol::message::GroupRequest;
-use hivemind_records::ReadStart;
-use hivemind_records::internal::{Page, Query, Refusal, Reply, wire};
 use hivemind_records::query_queue::QUERY_WAIT;
+use hivemind_records::{Page, Query, ReadStart, Refusal, Reply, wire};
 
 use super::message::ChannelMessage as _;
 use crate::ids::{GroupId, ProposalId};

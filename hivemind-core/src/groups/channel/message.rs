@@ -4,7 +4,7 @@ use hivemind_membership::context::Context;
 use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::protocol::message::{GroupMessage, GroupOutcome, GroupRequest};
 use hivemind_raft::{channel_for_size, map_message};
-use hivemind_records::internal::wire;
+use hivemind_records::wire;
 use serde::Serialize;
 
 use crate::ids::{GroupId, NodeId, ProposalId};

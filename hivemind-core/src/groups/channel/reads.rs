@@ -160,7 +160,7 @@ impl Reads {
             self.poll_from(0, voters, ctx);
         } else if let Some((first, since)) = self.first_new {
             match self.batching.end(since) {
-                end if end > now  => self.batching_end.set(end, ctx),
+                end if end > now => self.batching_end.set(end, ctx),
                 _ => self.poll_from(first, voters, ctx),
             }
         }
@@ -210,7 +210,7 @@ impl Reads {
             },
         ) in self.open.range_mut(first..)
         {
-            let can_request_status =  delivery.voter != Some(ctx.node);
+            let can_request_status = delivery.voter != Some(ctx.node);
             let step = if delivery.due_at <= now {
                 delivery.next_step(can_request_status, ctx)
             } else {
@@ -242,8 +242,7 @@ impl Reads {
                     if let Some(voter) = voter {
                         // An early status request is cheap, but watchers would cause one for each
                         // query.
-                        let requests_status_soon =
-                            query.is_linearizable  && voter != ctx.node;
+                        let requests_status_soon = query.is_linearizable && voter != ctx.node;
                         delivery.on_sent(
                             voter,
                             if requests_status_soon {

@@ -130,11 +130,7 @@ impl Watches {
         };
         // Aboard, bytes cost nothing, and short waits notice a failed voter sooner.
         let is_ashore = voter == home_voter || !ctx.link(voter).round_trip.is_zero();
-        if !is_ashore
-            
-            || voters.has_replica
-            || self.watches.len() >= MAX_WATCHES
-        {
+        if !is_ashore || voters.has_replica || self.watches.len() >= MAX_WATCHES {
             return;
         }
         let Some(query) = next_wait(query, answer) else {

@@ -219,9 +219,9 @@ impl Writes {
             let stalls_at =
                 of_batches.fold(progress_at + ctx.settings.raft.proposal_timeout, Time::max);
             let deadline = stalls_at.min(since + MAX_WAITING_TIME);
-            let has_capacity = queue.open_bytes < MAX_OPEN_BYTES
-                && queue.open_batches < MAX_OPEN_BATCHES / 2;
-            let is_complete =  queue.calls.len() >= MAX_COMMANDS;
+            let has_capacity =
+                queue.open_bytes < MAX_OPEN_BYTES && queue.open_batches < MAX_OPEN_BATCHES / 2;
+            let is_complete = queue.calls.len() >= MAX_COMMANDS;
             let batch_due_at = if is_complete {
                 now
             } else {
@@ -243,7 +243,7 @@ impl Writes {
             } else if batch_due_at > now {
                 return self.next_check.set(batch_due_at, ctx);
             } else {
-                let mut open = self.form_batch(class,  ctx);
+                let mut open = self.form_batch(class, ctx);
                 open.delivery.progress_at = progress_at;
                 let number = self.insert(open, ctx);
                 self.poll_batch(number, voters, ctx);
@@ -261,12 +261,12 @@ impl Writes {
         self.last_number
     }
 
-    fn form_batch(&mut self, class: usize,  ctx: &mut Context<'_>) -> OpenBatch {
+    fn form_batch(&mut self, class: usize, ctx: &mut Context<'_>) -> OpenBatch {
         let queue = &mut self.queues[class];
         let mut calls = Vec::with_capacity(queue.calls.len());
-let sender = *self.sender.get_or_insert_with(|| new_sender(ctx));
-let batch = join_commands(sender, &mut queue.calls, &mut calls);
-queue.batching.on_sent(ctx.now.time);
+        let sender = *self.sender.get_or_insert_with(|| new_sender(ctx));
+        let batch = join_commands(sender, &mut queue.calls, &mut calls);
+        queue.batching.on_sent(ctx.now.time);
         queue.open_batches += 1;
         queue.open_bytes += batch.commands.len();
         let delivery = Delivery::new(ctx.now.time);

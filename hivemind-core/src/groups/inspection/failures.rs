@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 
 use crate::groups::group::{FailureKind, Group};
 use crate::ids::GroupId;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_raft::{Configuration, RepairCounts};
 use hivemind_records::RunTable;
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 
 use crate::cluster_state::ClusterState;
 use crate::groups::group::{FailureKind, Group};
@@ -167,9 +167,8 @@ impl<'a> Overview<'a> {
     ) -> BTreeSet<NodeId> {
         let mut voters = BTreeSet::new();
         for (id, group) in self.groups {
-            let is_missing = id.is_state_machine()
-                && group.is_unused()
-                && cluster_state.has_passed_gate();
+            let is_missing =
+                id.is_state_machine() && group.is_unused() && cluster_state.has_passed_gate();
             if id.is_created_region()
                 || is_missing
                 || group.failure_kind() == Some(FailureKind::Stopped)

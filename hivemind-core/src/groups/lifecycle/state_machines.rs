@@ -15,7 +15,6 @@ use crate::groups::installed_group::ReplicaFactory;
 use crate::groups::state::opaque_copy::OpaqueState;
 use crate::groups::{Groups, InstalledGroup};
 use crate::ids::GroupId;
-use crate::wire::feature;
 use crate::wire::region::{MAX_STATE_MACHINES, RegionName};
 
 pub(in crate::groups) struct Program {
@@ -99,7 +98,7 @@ impl Groups {
     pub(crate) fn is_missing(&self, id: GroupId) -> bool {
         // Before the gate, a new voter cannot tell that from a leader that is late.
         let rules = &self.environment.access_rules;
-self.is_unused(id) && feature::GATED.iter().all(|name| rules.has_feature(name))
+        self.is_unused(id) && rules.has_passed_gate()
     }
 
     /// Lets each fixed id stand for the region of its state machine. Call this after the groups of

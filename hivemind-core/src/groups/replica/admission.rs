@@ -123,10 +123,7 @@ impl Admission {
                     {
                         return Err(LATER);
                     }
-                    refusals.push((
-                        index,
-                        version_refusal(required, state.version()),
-                    ));
+                    refusals.push((index, version_refusal(required, state.version())));
                     continue;
                 }
                 command = body;
@@ -198,7 +195,7 @@ fn may_repeat_entry<D: ReplicatedData>(
 }
 
 fn version_refusal(required: u32, current: u32) -> GroupOutcome {
-let text = format!(
+    let text = format!(
         "the command needs version {required} of the state machine, which has version {current}; first run the new program on all its voters"
     );
     GroupOutcome::Denied {

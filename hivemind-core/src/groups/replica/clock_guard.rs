@@ -12,8 +12,7 @@
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
-use hivemind_records::StreamName;
-use hivemind_records::internal::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, wire};
+use hivemind_records::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, StreamName, wire};
 
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::groups::{AccessRules, ReplicatedData};
@@ -65,19 +64,13 @@ impl ClockGuard {
         let is_new = group
             .state()
             .is_some_and(|state| state.log_time() == Timestamp(0));
-        if jump <= MAX_CLOCK_STEP_MS || is_new {
+        if jump <= MAX_CLOCK_STEP_MS || is_new || !rules.has_passed_gate() {
             return;
         }
         let note = Operation::NoteClockJump {
             from: Timestamp(group.log_time(ctx).0.saturating_sub(jump)),
         };
-        if note
-            .features()
-            .iter()
-            .all(|feature| rules.has_feature(feature))
-        {
-            self.note = Some((append(group, &note, ctx), ctx.now));
-        }
+        self.note = Some((append(group, &note, ctx), ctx.now));
     }
 
     /// As the leader, confirms the jumps for which a date is evidence, and checks whether the

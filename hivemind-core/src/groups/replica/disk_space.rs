@@ -17,7 +17,6 @@ use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, LocalStorage as _, RaftGroup, StateMachine};
 use hivemind_records::store::{DISK_RESERVE, Files};
 
-use crate::groups::AccessRules;
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::ids::{GroupId, NodeId};
@@ -97,7 +96,6 @@ pub(super) struct DiskSpace {
     reports: BTreeMap<NodeId, (FreeSpace, Time)>,
 }
 
-
 fn other_voters<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
     let mut voters = group
         .state()
@@ -162,7 +160,8 @@ impl DiskSpace {
 
         // The end of a shortage is reported too.
         let was_or_is_short = before.level != Level::Ample || self.situation.level != Level::Ample;
-        let is_about_shortage = was_or_is_short && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites);
+        let is_about_shortage =
+            was_or_is_short && !ctx.settings.has_bug(InjectedBug::ShortVoterStopsWrites);
         let is_due = now.since(self.reported_at) >= REPORT_INTERVAL
             || (is_about_shortage && before != self.situation);
         if !is_due || (group.is_leader() && !is_about_shortage) {

@@ -90,11 +90,7 @@ impl Interests {
         let Some(leader) = group.leader() else { return };
         // An application sees its own state change without any query. So its followers stay silent,
         // and get everything at once.
-        if !id.has_records()
-            
-            || group.is_leader()
-            || !group.is_voter_or_learner()
-        {
+        if !id.has_records() || group.is_leader() || !group.is_voter_or_learner() {
             return;
         }
         if self.announced.is_some_and(|last| {

@@ -26,12 +26,11 @@ use hivemind_membership::storage::{RecoveredRaftLog, Write};
 use hivemind_raft::{
     Configuration, GroupPanic, Job, LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder,
 };
-use hivemind_records::RunTable;
-use hivemind_records::internal::KnownDate;
 use hivemind_records::query_queue::Asker;
 use hivemind_records::store::{FileError, FileId, Files, ReadError};
+use hivemind_records::{KnownDate, RunTable};
+use hivemind_types::Symptom;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::internal::Symptom;
 use imbl::OrdMap;
 
 use self::admission::StatusRequest;

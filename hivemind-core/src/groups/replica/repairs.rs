@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
-use hivemind_records::access::AccessRules;
-use hivemind_records::internal::{allow_bound_files, assume_intact_files};
 use hivemind_records::repair::{Answer, Question, Repair, Situation};
+use hivemind_records::{allow_bound_files, assume_intact_files};
 use imbl::OrdMap;
 
 use crate::groups::ReplicatedData;
@@ -115,7 +114,7 @@ impl Repairs {
                 reachable.contains(node) || self.chosen.get(node) == Some(&VotingStatus::Voter)
             });
         }
-        let may_ask =  group.is_voter_or_learner();
+        let may_ask = group.is_voter_or_learner();
         if let Some(region) = group.region_mut()
             && may_ask
         {

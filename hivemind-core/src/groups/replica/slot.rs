@@ -17,12 +17,12 @@ use hivemind_raft::{
     DifferingState, GroupOutput, GroupPanic, LogEnd, RaftGroup, RecoverError, SnapshotEncoder,
     StateMachine, bootstrap_log, end_of_backup,
 };
-use hivemind_records::internal::name_limiting_voters;
+use hivemind_records::name_limiting_voters;
 use hivemind_records::query_queue::{ANSWER_BUDGET, Answering, Asker, AskerAnswer, QueryQueue};
 use hivemind_records::repair::Damage;
 use hivemind_records::store::{Files, ReadError};
+use hivemind_types::Symptom;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::internal::Symptom;
 use imbl::OrdMap;
 
 use super::admission::{Admission, StatusRequest};
@@ -527,10 +527,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
             return;
         }
         // The maintenance would delete history for which the next leader has free space.
-        if self
-            .disk_space
-            .awaits_successor(group, ctx)
-        {
+        if self.disk_space.awaits_successor(group, ctx) {
             return;
         }
         if self.due_command.is_some_and(|id| group.is_pending(id)) {
@@ -814,9 +811,9 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
             awaits_successor: false,
             awaits_version: false,
         };
-        }
+    }
 
-fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
+    fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
         if self.orderly_stop.ignores(&input) {
             return self.give_up(input.requester());
         }
@@ -918,8 +915,7 @@ fn handle(&mut self, input: ReplicaInput, ctx: &mut Context<'_>) {
                             self.admission.is_disk_full,
                         );
                         self.admission.awaits_successor =
-                            self.disk_space
-                                .awaits_successor(group, ctx);
+                            self.disk_space.awaits_successor(group, ctx);
                         self.admission.awaits_version =
                             self.versions.delays_commands(group, ctx.now.time);
                         self.interests.on_proposed(&proposal.command, group);

@@ -71,7 +71,6 @@ fn others<D: ReplicatedData>(state: &ReplicatedState<D>, own: NodeId) -> BTreeSe
     .collect()
 }
 
-
 impl Versions {
     pub(super) fn on_announcement(&mut self, from: NodeId, version: u32, now: Time) {
         self.announced.insert(
@@ -130,7 +129,6 @@ impl Versions {
         group: &mut Group<D>,
         ctx: &mut Context<'_>,
     ) {
-        
         let id = group.next_internal_id(ctx);
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         group.append(

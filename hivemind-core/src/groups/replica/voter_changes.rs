@@ -137,7 +137,7 @@ fn next_step(
     let surplus = (voters.len() + entering.len()).saturating_sub(wanted.len());
     // Unreachable voters leave first, and the leader last.
     let mut leaving: Vec<NodeId> = voters.difference(wanted).copied().collect();
-    leaving.sort_by_key(|node| (reachable.contains(node), *node == leader));
+    leaving.sort_by_cached_key(|node| (reachable.contains(node), *node == leader));
     leaving.truncate(surplus);
     let next: BTreeSet<NodeId> = voters
         .iter()

@@ -317,7 +317,7 @@ impl LentReplica {
         self.has_job_ended.swap(false, Ordering::AcqRel);
         let mut task = self.task.take().expect("it is back");
         ctx.out.transmits.append(&mut task.out.transmits);
-ctx.out.reports.append(&mut task.out.reports);
+        ctx.out.reports.append(&mut task.out.reports);
         ctx.timers.append(&mut task.timers);
         self.access_rules.set_time(ctx.now.wall);
         task.replica

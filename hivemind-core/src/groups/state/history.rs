@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use hivemind_records::internal::EffectHash;
+use hivemind_records::EffectHash;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{Index, NodeId};

@@ -4,7 +4,7 @@
 //! Snapshots contain sums of these numbers. So a change of them needs an entry of the log from
 //! which on it counts.
 
-use hivemind_records::internal::EffectHash;
+use hivemind_records::EffectHash;
 
 /// What a new field usually has while the application does not use it.
 const EMPTY_VALUES: [&[u8]; 5] = [b"null", b"false", b"0", b"0.0", b"\"\""];

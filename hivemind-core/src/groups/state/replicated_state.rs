@@ -10,9 +10,8 @@ use hivemind_membership::protocol::message::GroupOutcome;
 use hivemind_raft::{
     Configuration, NotApplied, RaftGroup, SnapshotEncoder, StateMachine, VotingChange,
 };
-use hivemind_records::RegionState;
-use hivemind_records::internal::{EffectHash, effects_of};
 use hivemind_records::store::{File, FileBacked, FileId, ReadError};
+use hivemind_records::{EffectHash, RegionState, effects_of};
 use hivemind_types::error::SnapshotError;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -95,7 +94,6 @@ impl Replication {
         }
     }
 }
-
 
 /// An outcome that is decoded and dropped. A map of all takes milliseconds and megabytes.
 struct Skipped;

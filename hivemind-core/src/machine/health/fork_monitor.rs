@@ -20,7 +20,7 @@ use std::time::Duration;
 use hivemind_membership::context::{Context, Recipient};
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::frame::{Channel, Header};
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 
 use crate::ids::{Index, Position, PublicKey};
 use crate::injected_bug::InjectedBug;
@@ -78,7 +78,6 @@ impl ForkMonitor {
             && !header.from.is_none()
             && self.claims.len() < MAX_CLAIMS
             && state.is_voter(ctx.node)
-            
         {
             self.claims.entry(Some(peer)).or_insert(Claim {
                 index: header.index,

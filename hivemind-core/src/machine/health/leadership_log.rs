@@ -42,7 +42,7 @@ impl NodeNames<'_> {
     /// `None` for an empty set, so that the line omits the field.
     fn list(self, nodes: &BTreeSet<NodeId>) -> Option<String> {
         let mut names: Vec<String> = nodes.iter().map(|node| self.of(*node)).collect();
-        names.sort();
+        names.sort_unstable();
         (!names.is_empty()).then(|| names.join(","))
     }
 }

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use hivemind_membership::context::{Context, Outbox};
 use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::storage::{STEADY_CLOCK_KEY, Write};
-use hivemind_records::internal::{KnownDate, MAX_CLOCK_STEP_MS};
+use hivemind_records::{KnownDate, MAX_CLOCK_STEP_MS};
 
 use super::clock_monitor::TOLERANCE_MS;
 use crate::ids::NodeId;

@@ -9,10 +9,10 @@ use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::protocol::message::GroupOutcome;
 use hivemind_membership::storage::Write;
 use hivemind_raft::RecoverError;
+use hivemind_types::ProblemList;
 
 use crate::error::UnknownData;
 use crate::ids::{NodeId, Position, PublicKey, RequestId, SectionKind, Seq, WriteId};
-use crate::problem::MemberProblem;
 use crate::role::AnyDesiredState;
 use crate::runs::OutputRequest;
 use crate::view::{View, ViewChanges};
@@ -128,13 +128,7 @@ pub enum Reply {
     /// group's data. `None`: no voter could respond in time.
     GroupAnswer(Option<Bytes>),
     /// Responds to [`ListProblems`](crate::machine::MachineInput::ListProblems).
-    Problems {
-        /// The problems of the cluster, the oldest first.
-        problems: Vec<MemberProblem>,
-        /// Whether a voter has responded. Otherwise the list contains only the problems of this
-        /// node.
-        is_complete: bool,
-    },
+    Problems(ProblemList),
     /// Responds to [`ConfirmAtVoters`](crate::machine::MachineInput::ConfirmAtVoters).
     ConfirmedAtVoters {
         /// The voters that have not applied the events, or could not be reached.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_membership::storage::RecoveredRaftLog;
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 
 use crate::copies::region_backup::RegionBackup;
 use crate::ids::{GroupId, Index, NodeId, PublicKey, RequestId, WriteId};
@@ -160,7 +160,7 @@ pub enum MachineInput {
     /// The driver has tried the ports of silent hosts. Without this input, clients do not keep
     /// their instances.
     #[doc(alias = "probe")]
-    PortsTried(std::sync::Arc<hivemind_types::internal::PortProbes>),
+    PortsTried(std::sync::Arc<hivemind_types::PortProbes>),
     /// Replaces the host's sections of these kinds. A section with an empty body is removed.
     Publish {
         /// Identifies the [`Reply`](crate::machine::Reply).

@@ -8,7 +8,7 @@ use hivemind_membership::context::Context;
 use hivemind_membership::context::timers::Timer;
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
-use hivemind_records::internal::KnownDate;
+use hivemind_records::KnownDate;
 
 use crate::copies::RegionCopies;
 use crate::groups::Groups;

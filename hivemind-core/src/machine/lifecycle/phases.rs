@@ -12,7 +12,6 @@ use hivemind_membership::protocol::frame::Header;
 use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_membership::storage::Identity;
 
-use crate::wire::command::{Outcome, Refusal};
 use crate::cluster_state::ClusterState;
 use crate::copies::RegionCopies;
 use crate::ids::{GroupId, NodeId, PublicKey};
@@ -23,8 +22,9 @@ use crate::node_message::NodeMessage;
 use crate::regions::GLOBAL;
 use crate::role::RoleEvent;
 use crate::view::ViewChanges;
+use crate::wire::command::{Outcome, Refusal};
 use crate::wire::event::VotingStatus;
-use crate::wire::feature::{MAX_LACKING};
+use crate::wire::feature::MAX_LACKING;
 
 impl Machine {
     /// Handles the response to a request to join, to resume or to resync.
@@ -66,9 +66,7 @@ impl Machine {
             }
             Some(AdmissionOutput::Left) => self.halt_as_left(),
             Some(AdmissionOutput::Rejoin) => self.rejoin(),
-            Some(AdmissionOutput::Refused(refusal)) => {
-                self.halt(HaltReason::Refused(refusal))
-            }
+            Some(AdmissionOutput::Refused(refusal)) => self.halt(HaltReason::Refused(refusal)),
             Some(AdmissionOutput::DuplicateId { node }) => {
                 self.halt(HaltReason::DuplicateIdentity { node })
             }
@@ -181,10 +179,7 @@ impl Machine {
         if self.condition_monitor.condition().stale {
             self.completeness.synced_from = Some(log.position().index);
         }
-        if log.cluster_state().is_aboard(self.node())
-            
-            && self.sites.home_voter().is_none()
-        {
+        if log.cluster_state().is_aboard(self.node()) && self.sites.home_voter().is_none() {
             self.timers.links.first_voter = voters_for_ship(log.cluster_state(), self.node())
                 .first()
                 .copied();
@@ -207,7 +202,7 @@ impl Machine {
             self.route_configs_output(output);
         }
         self.view_publisher().update_view();
-        self.notify_roles(None, RoleEvent::Member);
+        self.notify_roles(RoleEvent::Member);
         // The node may have missed the event that made it a learner or voter, because a snapshot or
         // a crash came between.
         let status = self.event_log.as_ref().and_then(|log| {

@@ -15,7 +15,7 @@ use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::ids::{BootNonce, Epoch, GroupId, NodeId, Seq};
 use crate::keys::Keys;
 use crate::machine::ClusterBootstrap;
-use crate::regions::Region;
+use crate::regions::global_group;
 use crate::wire::codec;
 use crate::wire::event::Checkpoint;
 use crate::wire::host_config::{HeldConfig, SignedConfig};
@@ -84,7 +84,7 @@ impl PrebuiltCluster {
     /// The log of the region `global` on the disk of the first voter. The other voters get it from
     /// there.
     pub fn region_log() -> RecoveredRaftLog {
-        Region::global()
+        global_group()
             .restored_log(NodeId::new(1, 1), None, 1)
             .expect("there is no snapshot to decode")
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_membership::admission::Admission;
-use hivemind_membership::admission::own_membership::{NodeProfile};
+use hivemind_membership::admission::own_membership::NodeProfile;
 use hivemind_membership::configs::Configs;
 use hivemind_membership::context::timers::Timers;
 use hivemind_membership::context::{Outbox, Report};
@@ -156,7 +156,7 @@ fn first_member(profile: &NodeProfile, key: PublicKey, settings: &Settings) -> M
         roles: profile.roles.clone(),
         voter_eligible: profile.voter_eligible,
         features: settings.features.clone(),
-is_drained: false,
+        is_drained: false,
         drain_reason: None,
         grants: Grants::everything(),
         joined: Index(0),

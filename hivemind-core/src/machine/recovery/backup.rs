@@ -21,7 +21,7 @@ use hivemind_membership::control::{ControlPlane, ReplicatedState};
 use hivemind_membership::storage::{Identity, RecoveredRaftLog, Write, replace_log};
 use hivemind_raft::{SnapshotEncoder, StateMachine as _, bootstrap_log};
 use hivemind_records::RegionState;
-use hivemind_records::store::{File, FileId, Files, ReadError};
+use hivemind_records::store::{File, FileId, ReadError};
 use hivemind_types::error::SnapshotError;
 use thiserror::Error;
 
@@ -29,7 +29,7 @@ use super::recovery_notice::notice_of_voter;
 use crate::caught_panic::catch_panic;
 use crate::cluster_state::ClusterState;
 use crate::copies::region_backup::{RegionBackup, SavedRegion};
-use crate::copies::{RegionCopies, RestoredCopies, copy_of_backup};
+use crate::copies::{RestoredCopies, copy_of_backup};
 use crate::groups::{
     InstalledGroup, OpaqueCopy, ReplicatedData as _, files_of_snapshot, snapshot_data,
     snapshot_time,
@@ -97,20 +97,9 @@ pub enum RestoreError {
 /// it.
 pub struct BackupSource {
     groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
-    files: Option<Arc<dyn Files>>,
 }
 
 impl BackupSource {
-    fn new(
-        copies: &RegionCopies,
-        groups: BTreeMap<GroupId, Box<dyn SnapshotEncoder + Send>>,
-    ) -> Self {
-        BackupSource {
-            groups,
-            files: copies.files().cloned(),
-        }
-    }
-
     /// Encodes the data, with all records. That takes as much memory as the regions have bytes.
     ///
     /// # Panics
@@ -140,7 +129,6 @@ impl BackupSource {
         }
         Ok((self.encode_snapshots(), files.into_values().collect()))
     }
-
 
     /// Leaves out a state machine whose application panics.
     fn encode_snapshots(&mut self) -> Backup {
@@ -193,7 +181,7 @@ impl Machine {
         for (group, copy) in self.copies.held_copies(&self.host_view()) {
             groups.insert(group, Box::new(copy));
         }
-        Ok(BackupSource::new(&self.copies, groups))
+        Ok(BackupSource { groups })
     }
 
     /// A backup of the cluster from a copy of `global` that is set aside, with the time of its last
@@ -203,7 +191,9 @@ impl Machine {
         let copy = self.copies.cluster_copy(id, &*self.keys)?;
         Some((
             copy.changed_at,
-            BackupSource::new(&self.copies, copy.groups),
+            BackupSource {
+                groups: copy.groups,
+            },
         ))
     }
 
@@ -215,12 +205,11 @@ impl Machine {
             .contents()
             .encoders()
             .filter(|(group, _)| *group == region && is_offered);
-        BackupSource::new(
-            &self.copies,
-            encoders
+        BackupSource {
+            groups: encoders
                 .filter_map(|(group, encoder)| Some((group, encoder?)))
                 .collect(),
-        )
+        }
     }
 }
 
@@ -233,10 +222,9 @@ pub fn held_backup(machine: &Machine, group: GroupId) -> Option<BackupSource> {
             .held_copies(&machine.host_view())
             .remove(&group)?,
     );
-    Some(BackupSource::new(
-        &machine.copies,
-        BTreeMap::from([(group, copy)]),
-    ))
+    Some(BackupSource {
+        groups: BTreeMap::from([(group, copy)]),
+    })
 }
 
 /// All that the replica of a region has, without a majority. That includes the last entries of its
@@ -253,10 +241,9 @@ pub fn unconfirmed_backup(machine: &Machine, group: GroupId) -> Option<BackupSou
     }
     let (_, copy) = machine.groups.contents().freeze(group, &*machine.keys)?;
     let encoder = catch_panic(|| copy.encoder(&*machine.keys)).ok()?.ok()?;
-    Some(BackupSource::new(
-        &machine.copies,
-        BTreeMap::from([(group, encoder)]),
-    ))
+    Some(BackupSource {
+        groups: BTreeMap::from([(group, encoder)]),
+    })
 }
 
 impl RegionBackup {

@@ -25,7 +25,6 @@ use hivemind_membership::storage::{
 };
 
 use super::recovery_notice::{notice_of_follower, notice_of_voter, voter_name};
-use crate::wire::command::{Outcome};
 use crate::ids::{GroupId, PublicKey, RequestId};
 use crate::machine::effect_queue::AfterWrite;
 use crate::machine::frames::peer_table::PeerTable;
@@ -33,6 +32,7 @@ use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::{Machine, Phase, RecoveryError, Reply};
 use crate::problem::Problem;
 use crate::regions::GLOBAL;
+use crate::wire::command::Outcome;
 use crate::wire::recovery::{Recovery, SignedRecovery};
 
 /// The maximum number of discarded changes of each Raft group to report.

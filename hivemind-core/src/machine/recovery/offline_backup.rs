@@ -314,12 +314,13 @@ impl OfflineBackup {
         if copies.iter().any(is_chosen) {
             copies.retain(is_chosen);
             // The copy in use can have the same id as a differing copy, and needs no selection.
-            copies.sort_by_key(|copy| !copy.differs);
+            copies.sort_by_cached_key(|copy| !copy.differs);
         }
         // A fixed group keeps its id through a recovery, so a copy from before that can have a
         // higher term.
         let is_current = |copy: &StoredCopy| copy.group.is_fixed_group() && !copy.is_set_aside;
-        copies.sort_by_key(|copy| Reverse((copy.group, is_current(copy), copy.replay.end())));
+        copies
+            .sort_by_cached_key(|copy| Reverse((copy.group, is_current(copy), copy.replay.end())));
         copies
     }
 

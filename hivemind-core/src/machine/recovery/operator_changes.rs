@@ -157,7 +157,7 @@ impl OperatorChanges {
         }
         // A notice has space only for the first ones.
         let mut changes: Vec<OperatorChange> = changes.into_values().collect();
-        changes.sort_by_key(|change| !change.is_revocation);
+        changes.sort_by_cached_key(|change| !change.is_revocation);
         changes.into_iter().map(|change| change.text).collect()
     }
 

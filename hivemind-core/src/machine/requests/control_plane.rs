@@ -2,11 +2,10 @@
 
 use hivemind_membership::events::EventLog;
 
-use crate::wire::command::{Outcome, Refusal};
 use crate::ids::{GroupId, ProposalId, PublicKey, RequestId};
 use crate::machine::{Machine, Phase, Reply};
 use crate::raft::client::{Attempts, GroupClient, ProposalStatus};
-use crate::role::RoleEvent;
+use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::LeaveReason;
 
@@ -15,8 +14,6 @@ use crate::wire::event::LeaveReason;
 pub(crate) enum ProposalOrigin {
     /// The driver of this machine.
     Driver(RequestId),
-    /// A role of this node.
-    Role { role: usize, request: RequestId },
     /// Another node that requests to join through this one.
     Joiner { peer: PublicKey, nonce: u64 },
     /// The machine itself. It proposes again if necessary.
@@ -72,14 +69,12 @@ impl Machine {
             return;
         }
         let cluster_state = self.event_log.as_ref().map(EventLog::cluster_state);
-        if let Some(Err(refusal)) =
-            cluster_state.map(|state| state.require_features_of(&command))
-        {
+        if let Some(Err(refusal)) = cluster_state.map(|state| state.require_features_of(&command)) {
             self.deliver_outcome(origin, Outcome::Refused(refusal));
             return;
         }
         // From here on, encoding must not fail.
-        if let Err(refusal) = hivemind_types::internal::check_encoding(&command) {
+        if let Err(refusal) = hivemind_types::check_encoding(&command) {
             self.deliver_outcome(origin, Outcome::Refused(refusal));
             return;
         }
@@ -124,18 +119,12 @@ impl Machine {
         let status = |attempts: &Attempts| match &outcome {
             Outcome::Committed { .. } => ProposalStatus::Final,
             Outcome::OutcomeUnknown => ProposalStatus::Unknown,
-            Outcome::Refused(Refusal::Degraded) if !is_degraded => {
-                ProposalStatus::Retry
-            }
-            Outcome::Refused(Refusal::NotAVoter)
-                if !attempts.sent_as_voter && !is_candidate =>
-            {
+            Outcome::Refused(Refusal::Degraded) if !is_degraded => ProposalStatus::Retry,
+            Outcome::Refused(Refusal::NotAVoter) if !attempts.sent_as_voter && !is_candidate => {
                 ProposalStatus::Final
             }
             // The refusal applies to this attempt only. An earlier one may be in the log.
-            Outcome::Refused(refusal)
-                if attempts.may_be_appended && refusal.is_temporary() =>
-            {
+            Outcome::Refused(refusal) if attempts.may_be_appended && refusal.is_temporary() => {
                 ProposalStatus::Retry
             }
             Outcome::Refused(_) => ProposalStatus::Final,
@@ -177,13 +166,6 @@ impl Machine {
             ProposalOrigin::Driver(request) => {
                 self.effects.reply(request, Reply::Proposed(outcome))
             }
-            ProposalOrigin::Role { role, request } => self.notify_roles(
-                Some(role),
-                RoleEvent::Outcome {
-                    request,
-                    outcome: &outcome,
-                },
-            ),
             ProposalOrigin::Joiner { peer, nonce } => {
                 self.admission.on_join_outcome(
                     peer,

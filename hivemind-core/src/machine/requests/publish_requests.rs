@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use hivemind_membership::configs::{Configs, PublishOutcome};
 use hivemind_membership::context::Context;
-use hivemind_types::internal::ANNOUNCED_SECTION;
+use hivemind_types::wire::host_config::ANNOUNCED_SECTION;
 
 use crate::ids::{RequestId, SectionKind, Seq};
 use crate::machine::interface::effect::{PublishError, Reply};

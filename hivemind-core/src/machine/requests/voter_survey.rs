@@ -80,9 +80,9 @@ impl Survey {
         ctx: &mut Context<'_>,
     ) {
         let Some(state) = state else { return };
-            for &(group, node) in &self.pending {
-                ComparisonMessage::StatusWanted { survey: id.0 }.send(group, node, ctx);
-            }
+        for &(group, node) in &self.pending {
+            ComparisonMessage::StatusWanted { survey: id.0 }.send(group, node, ctx);
+        }
         self.pending_reports = self
             .pending
             .iter()

@@ -52,10 +52,9 @@ impl Machine {
         }
         self.update_raft_members();
         self.views.changed.position = true;
-        self.notify_roles(
-            None,
-            RoleEvent::Event(logged.change_of_view().as_ref().unwrap_or(&event)),
-        );
+        self.notify_roles(RoleEvent::Event(
+            logged.change_of_view().as_ref().unwrap_or(&event),
+        ));
         let event = Arc::new(event);
         self.effects.push(Effect::Applied {
             position,

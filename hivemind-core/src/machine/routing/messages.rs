@@ -5,11 +5,11 @@ use hivemind_membership::control::ControlPlane;
 use hivemind_membership::protocol::message::MembershipMessage;
 
 use super::outputs::gossip_peers;
-use crate::wire::command::{Outcome, Refusal};
 use crate::groups::Incoming;
 use crate::ids::{GroupId, NodeId, ProposalId};
 use crate::machine::{Machine, cluster_context};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
+use crate::wire::command::{Outcome, Refusal};
 use crate::wire::control_operation::ControlOperation;
 
 impl Machine {
@@ -234,9 +234,7 @@ fn could_decide(message: &ControlGroupMessage) -> Option<(ProposalId, bool)> {
     match message {
         ControlGroupMessage::Outcome {
             id,
-            outcome:
-                Outcome::Refused(Refusal::Degraded | Refusal::Busy)
-                | Outcome::OutcomeUnknown,
+            outcome: Outcome::Refused(Refusal::Degraded | Refusal::Busy) | Outcome::OutcomeUnknown,
         }
         | ControlGroupMessage::ReadIndexResponse {
             id, index: None, ..

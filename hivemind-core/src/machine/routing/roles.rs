@@ -12,7 +12,6 @@ use hivemind_membership::swim::Membership;
 
 use crate::ids::NodeId;
 use crate::machine::effect_queue::EffectQueue;
-use crate::machine::requests::control_plane::ProposalOrigin;
 use crate::machine::requests::publish_requests::publish;
 use crate::machine::view_builder::ViewBuilder;
 use crate::machine::{Effect, Machine, cluster_context};
@@ -43,20 +42,12 @@ impl Machine {
         }
     }
 
-    /// Notifies all roles, or only the one with this index.
-    pub(crate) fn notify_roles(&mut self, role: Option<usize>, event: RoleEvent<'_>) {
+    /// Passes an event to all roles, and publishes what they ask for.
+    pub(crate) fn notify_roles(&mut self, event: RoleEvent<'_>) {
         let Some(view) = self.views.current().cloned() else {
             return;
         };
-        let requests = match role {
-            Some(role) => vec![(
-                role,
-                self.roles
-                    .handle_event_for(role, event, &view, self.now.time),
-            )],
-            None => self.roles.handle_event(event, &view, self.now.time),
-        };
-        for (role, requests) in requests {
+        for requests in self.roles.handle_event(event, &view, self.now.time) {
             if !requests.publish.is_empty() {
                 let outcome = publish(
                     &requests.publish,
@@ -72,9 +63,6 @@ impl Machine {
                         "a role tried to publish an undeclared kind of section, or a config that is too large",
                     ));
                 }
-            }
-            for (request, command) in requests.propose {
-                self.propose(command, ProposalOrigin::Role { role, request });
             }
         }
     }

@@ -8,7 +8,7 @@ use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::message::RunsMessage;
 use hivemind_membership::swim::Membership;
-use hivemind_records::internal::wire;
+use hivemind_records::wire;
 
 use crate::cluster_state::ClusterState;
 use crate::groups::{AccessRules, Call, Groups};

@@ -9,7 +9,7 @@ use hivemind_membership::events::{EventLog, EventPace};
 use hivemind_membership::protocol::message::ClusterSnapshot;
 use hivemind_membership::sites::Sites;
 use hivemind_membership::swim::Membership;
-use hivemind_types::internal::UsedPart;
+use hivemind_types::UsedPart;
 
 use crate::cluster_state::ClusterState;
 use crate::ids::NodeId;
@@ -125,10 +125,10 @@ impl ShipRouter<'_> {
                     .collect(),
             );
         }
-            if members.is_some() {
-                pace = EventPace::Deferred;
-            }
-            self.sites.report_use(members, state, &mut self.ctx);
+        if members.is_some() {
+            pace = EventPace::Deferred;
+        }
+        self.sites.report_use(members, state, &mut self.ctx);
         log.set_pace(pace);
         // After a restart, readers wait until this node has caught up.
         if self.configs.take_need_for_events() || self.is_stale {

@@ -9,7 +9,7 @@ use hivemind_membership::context::timers::Timer;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::{EMPTY_REGISTRY_KEY, Write};
 use hivemind_membership::swim::Membership;
-use hivemind_types::internal::PortProbes;
+use hivemind_types::PortProbes;
 
 use crate::machine::health::completeness::{Completeness, subscribed_state};
 use crate::machine::health::condition_monitor::ConditionMonitor;

@@ -178,9 +178,10 @@ fn a_copy_of_a_running_node_halts_and_the_original_keeps_its_id_address_and_conf
             request: RequestId(11),
         },
     );
-    let Reply::Problems { problems, .. } = &net.nodes["v1"].replies[&RequestId(11)] else {
+    let Reply::Problems(list) = &net.nodes["v1"].replies[&RequestId(11)] else {
         panic!("not a list of problems")
     };
+    let problems = list.member_problems();
     let copy = problems
         .iter()
         .find(|one| one.problem.finding.kind == ProblemKind::CopiedIdentity)

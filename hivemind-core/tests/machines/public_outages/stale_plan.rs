@@ -11,7 +11,7 @@
 //! host's membership.
 
 use hivemind_core::ids::NodeName;
-use hivemind_core::message::{ConfigsMessage};
+use hivemind_core::message::ConfigsMessage;
 use hivemind_core::{NodeFrame, NodeMessage};
 
 use super::super::network::{CapturedFrame, Network};

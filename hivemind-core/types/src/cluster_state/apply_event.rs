@@ -193,9 +193,7 @@ impl ClusterState {
             }),
             Event::EpochAdvanced { number, floor } => self.epoch_advanced(*number, *floor),
             // Without the feature, the encoded state would lose the detail.
-            Event::CredentialsChanged(_)
-                if detail.is_some() && !self.keeps_credential_terms() =>
-            {
+            Event::CredentialsChanged(_) if detail.is_some() && !self.keeps_credential_terms() => {
                 None
             }
             Event::CredentialsChanged(change) => self.credentials.apply(change, detail),
@@ -528,9 +526,11 @@ impl ClusterState {
             .values()
             .all(|member| member.features.contains(feature));
         let kept_history = self.keeps_region_history();
-let is_new = self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
+        let is_new =
+            self.features.len() < MAX_FEATURES && self.features.insert(feature.clone()).is_none();
         if !kept_history && self.keeps_region_history() {
- self.begin_to_remember_deletions(); }
+            self.begin_to_remember_deletions();
+        }
         (supported && is_new).then_some(())
     }
 

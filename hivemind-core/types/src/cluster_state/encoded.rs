@@ -98,8 +98,16 @@ const MAX_INDEX: Index = Index(1 << 60);
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let encoded = EncodedClusterState::from(self.clone());
-        let additions = [self.keeps_credential_terms(), self.keeps_ties(), self.keeps_absent_hosts(), self.keeps_sites(), self.has_rules_of_0_1_3()].into_iter().filter(|is_kept| *is_kept)
-            .count();
+        let additions = [
+            self.keeps_credential_terms(),
+            self.keeps_ties(),
+            self.keeps_absent_hosts(),
+            self.keeps_sites(),
+            self.has_rules_of_0_1_3(),
+        ]
+        .into_iter()
+        .filter(|is_kept| *is_kept)
+        .count();
         if additions == 0 {
             return encoded.serialize(serializer);
         }

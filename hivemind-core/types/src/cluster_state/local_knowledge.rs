@@ -1,4 +1,4 @@
-//! The parts of a view that its released type has no fields for.
+//! What a node knows about the members beyond the replicated state.
 
 use std::sync::Arc;
 

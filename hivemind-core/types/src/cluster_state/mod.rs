@@ -738,10 +738,8 @@ impl ClusterState {
     /// Whether the cluster has enabled all features up to version 0.1.5. The leader of the control
     /// plane does that as soon as it runs this version.
     pub fn has_passed_gate(&self) -> bool {
-        feature::GATED.iter().all(|name| self.has_feature(name))
+        feature::has_passed_gate(&|name| self.has_feature(name))
     }
-
-
 
     /// The enabled features that are not in `supported`.
     pub fn lacking<'a>(

@@ -41,7 +41,6 @@ impl ClusterState {
         name: &RegionName,
         site: Option<&SiteName>,
     ) -> Result<(), Refusal> {
-        
         let sites: BTreeSet<&str> = if name.is_global() {
             self.eligible()
                 .filter_map(|node| self.site_of(node))

@@ -106,38 +106,40 @@ fn needs(operation: &ControlOperation) -> (&'static [&'static str], Option<&Gran
         | Op::FixTokenSite { .. }
         | Op::FixHostSite { .. } => (&[SITES], None),
         Op::AdoptRegion { .. } | Op::ContinueRegion { .. } => (&[REGION_COPIES], None),
-        Op::SetTiming { .. } | Op::ReleaseTies { .. } | Op::ReportReboot { .. } => (&[TIMING], None),
-            Op::Join(_)
-            | Op::Leave { .. }
-            | Op::AnnounceRestart { .. }
-            | Op::FinishRestart { .. }
-            | Op::UpdateAddresses { .. }
-            | Op::AdvanceEpoch { .. }
-            | Op::RevokeToken { .. }
-            | Op::Enroll(_)
-            | Op::RevokeEnrollment { .. }
-            | Op::RevokeCredential { .. }
-            | Op::EnableFeature { .. }
-            | Op::HoldFeature { .. }
-            | Op::ReleaseFeature { .. }
-            | Op::UpdateMember { .. }
-            | Op::SetDrained { .. }
-            | Op::AddVoter { .. }
-            | Op::RemoveVoter { .. }
-            | Op::TransferLeadership { .. }
-            | Op::AnnounceCa { .. }
-            | Op::ReportCaKey { .. }
-            | Op::RetireCa { .. }
-            | Op::ExpireRestart { .. }
-            | Op::ReplaceRecoveryKey { .. }
-            | Op::SwitchGrants { .. }
-            | Op::CreateRegion { .. }
-            | Op::DeleteRegion { .. }
-            | Op::SetRegionVoters { .. }
-            | Op::ConfirmRegionVoters { .. }
-            | Op::RecoverRegion { .. }
-            | Op::SetClockBack { .. }
-            | Op::AcknowledgeRecovery => (&[], None),
+        Op::SetTiming { .. } | Op::ReleaseTies { .. } | Op::ReportReboot { .. } => {
+            (&[TIMING], None)
+        }
+        Op::Join(_)
+        | Op::Leave { .. }
+        | Op::AnnounceRestart { .. }
+        | Op::FinishRestart { .. }
+        | Op::UpdateAddresses { .. }
+        | Op::AdvanceEpoch { .. }
+        | Op::RevokeToken { .. }
+        | Op::Enroll(_)
+        | Op::RevokeEnrollment { .. }
+        | Op::RevokeCredential { .. }
+        | Op::EnableFeature { .. }
+        | Op::HoldFeature { .. }
+        | Op::ReleaseFeature { .. }
+        | Op::UpdateMember { .. }
+        | Op::SetDrained { .. }
+        | Op::AddVoter { .. }
+        | Op::RemoveVoter { .. }
+        | Op::TransferLeadership { .. }
+        | Op::AnnounceCa { .. }
+        | Op::ReportCaKey { .. }
+        | Op::RetireCa { .. }
+        | Op::ExpireRestart { .. }
+        | Op::ReplaceRecoveryKey { .. }
+        | Op::SwitchGrants { .. }
+        | Op::CreateRegion { .. }
+        | Op::DeleteRegion { .. }
+        | Op::SetRegionVoters { .. }
+        | Op::ConfirmRegionVoters { .. }
+        | Op::RecoverRegion { .. }
+        | Op::SetClockBack { .. }
+        | Op::AcknowledgeRecovery => (&[], None),
     }
 }
 

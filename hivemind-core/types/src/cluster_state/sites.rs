@@ -7,6 +7,12 @@ use crate::ids::{NeighborhoodId, NodeId};
 use crate::wire::member_info::MemberInfo;
 
 impl ClusterState {
+    /// Sets the members of the node's site that the voters have marked as failed, and that respond
+    /// again.
+    pub fn set_revived(&mut self, members: imbl::OrdSet<NodeId>) {
+        self.local.revived = members;
+    }
+
     /// The site of a member in scope, or of a host that is down.
     pub fn site_of(&self, node: NodeId) -> Option<&str> {
         self.host(node)?.site()
@@ -24,7 +30,7 @@ impl ClusterState {
         site: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Arc<MemberInfo>> {
         let members = site.map(|_| self.members.values());
-members
+        members
             .into_iter()
             .flatten()
             .filter(move |member| member.is_subscriber() && member.site() == site)

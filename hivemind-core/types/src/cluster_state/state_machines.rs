@@ -180,8 +180,10 @@ impl ClusterState {
 
     /// Gives a new cluster a state machine of its first member.
     pub fn add_first_state_machine(&mut self, name: RegionName) {
-if !self.has_rules_of_0_1_3() { return; }
-let group = self
+        if !self.has_rules_of_0_1_3() {
+            return;
+        }
+        let group = self
             .next_state_machine()
             .expect("a new cluster has all ids");
         assert!(

@@ -22,7 +22,6 @@ pub(super) struct TimesAway {
 }
 
 impl ClusterState {
-
     /// The allowed times away, in every scope. A ship can get one before its first host joins.
     pub fn times_away(&self) -> &OrdMap<SiteName, Duration> {
         &self.times_away.by_site

@@ -76,7 +76,7 @@ pub struct ProblemList {
 }
 
 impl ProblemList {
-    /// The reports in the released shape.
+    /// The kinds and texts of the reports, without notices.
     pub fn member_problems(&self) -> Vec<MemberProblem> {
         self.reports
             .iter()
@@ -123,7 +123,7 @@ impl ProblemList {
             {
                 continue;
             }
-            parts.sort_by_key(|effect| {
+            parts.sort_by_cached_key(|effect| {
                 (effect.id.ends_with(MORE_PROBLEMS), Reverse(effect.severity))
             });
             cause.severity = parts
@@ -133,7 +133,7 @@ impl ProblemList {
             cause.effects = parts;
             causes.push(cause);
         }
-        causes.sort_by_key(|cause| cause.since);
+        causes.sort_by_cached_key(|cause| cause.since);
         causes
     }
 
@@ -188,8 +188,9 @@ impl ProblemList {
             .map(|report| (report.symptom.message.as_str(), report))
             .collect();
         let mut reports: Vec<&SymptomReport> = self.all_reports().collect();
-        reports[self.outages.len()..]
-            .sort_by_key(|report| (!report.symptom.has_name(), Reverse(report.symptom.severity)));
+        reports[self.outages.len()..].sort_by_cached_key(|report| {
+            (!report.symptom.has_name(), Reverse(report.symptom.severity))
+        });
         let mut by_id: BTreeMap<String, Vec<&SymptomReport>> = BTreeMap::new();
         for report in reports {
             let id = match named.get(report.symptom.message.as_str()) {
@@ -244,7 +245,7 @@ struct OutageIndex<'a> {
 impl<'a> OutageIndex<'a> {
     fn new(outages: &'a [Outage]) -> Self {
         let mut ranked: Vec<&Outage> = outages.iter().collect();
-        ranked.sort_by_key(|outage| Self::rank(outage));
+        ranked.sort_by_cached_key(|outage| Self::rank(outage));
         OutageIndex {
             by_id: outages
                 .iter()

@@ -24,7 +24,7 @@ impl SymptomReport {
         self.symptom.id(self.member.as_str())
     }
 
-    /// The report in the released shape, unless it is a notice.
+    /// The kind and text of the report, unless it is a notice.
     pub fn member_problem(&self) -> Option<MemberProblem> {
         if self.symptom.is_notice() {
             return None;

@@ -29,7 +29,6 @@ impl fmt::Display for FileId {
     }
 }
 
-
 /// Why a file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]

@@ -100,12 +100,6 @@ impl ProblemReporter {
         })
     }
 
-    /// Like [`ProblemReporter::new`], but `report` also gets the ids and severities.
-    #[doc(hidden)]
-    pub fn of_symptoms(report: impl Fn(Vec<Symptom>) + Send + Sync + 'static) -> Self {
-        ProblemReporter(Arc::new(report))
-    }
-
     /// Replaces the problems of the role. Each text says what is wrong and what to do, and stays
     /// the same while the problem lasts.
     pub fn set(&self, problems: Vec<String>) {
@@ -127,9 +121,17 @@ impl ProblemReporter {
                 .collect(),
         );
     }
+}
+
+/// What the node and the built-in roles need.
+#[doc(hidden)]
+impl ProblemReporter {
+    /// Like [`ProblemReporter::new`], but `report` also gets the ids and severities.
+    pub fn of_symptoms(report: impl Fn(Vec<Symptom>) + Send + Sync + 'static) -> Self {
+        ProblemReporter(Arc::new(report))
+    }
 
     /// Replaces the problems of the role.
-    #[doc(hidden)]
     pub fn report(&self, symptoms: Vec<Symptom>) {
         (self.0)(symptoms);
     }

@@ -181,27 +181,16 @@ impl InstalledRoles {
         event: RoleEvent<'_>,
         view: &View,
         now: Time,
-    ) -> Vec<(usize, RoleRequests)> {
-        (0..self.installed.len())
-            .map(|role| (role, self.handle_event_for(role, event, view, now)))
-            .collect()
-    }
-
-    /// Passes an event to one role. Returns what it asks for.
-    pub fn handle_event_for(
-        &mut self,
-        role: usize,
-        event: RoleEvent<'_>,
-        view: &View,
-        now: Time,
-    ) -> RoleRequests {
-        let mut requests = RoleRequests::default();
-        let slot = &mut self.installed[role];
-        if let Err(panic) = slot.role.handle_event(event, view, &mut requests) {
-            slot.record_panic(panic, now);
-            return RoleRequests::default();
+    ) -> Vec<RoleRequests> {
+        let mut all = Vec::new();
+        for slot in &mut self.installed {
+            let mut requests = RoleRequests::default();
+            match slot.role.handle_event(event, view, &mut requests) {
+                Ok(()) => all.push(requests),
+                Err(panic) => slot.record_panic(panic, now),
+            }
         }
-        requests
+        all
     }
 }
 

@@ -23,10 +23,7 @@ pub use installed_role::InstalledRole;
 pub use installed_roles::{DesiredState, InstalledRoles, RoleStatus};
 pub use settings::{RoleSettings, Setting, SettingError, SettingValue, parse_address};
 
-use crate::ids::RequestId;
 use crate::view::{View, ViewChanges};
-use crate::wire::command::{Outcome};
-use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::Event;
 use crate::wire::host_config::Section;
 pub use crate::wire::member_info::RoleSpec;
@@ -59,7 +56,7 @@ pub trait Role: Send + 'static {
         self.desired(view)
     }
 
-    /// Handles an event. The role may publish sections and propose commands in response.
+    /// Handles an event. The role may publish sections in response.
     fn on_event(&mut self, event: RoleEvent<'_>, view: &View, requests: &mut RoleRequests) {
         let _ = (event, view, requests);
     }
@@ -72,13 +69,6 @@ pub enum RoleEvent<'a> {
     Member,
     /// An event of the event log was applied.
     Event(&'a Event),
-    /// A proposal of this role was decided.
-    Outcome {
-        /// The id that was passed to [`RoleRequests::propose`].
-        request: RequestId,
-        /// Whether the command was committed.
-        outcome: &'a Outcome,
-    },
 }
 
 /// Collects what a role asks for while it handles an event.
@@ -87,8 +77,6 @@ pub enum RoleEvent<'a> {
 pub struct RoleRequests {
     /// The sections to publish.
     pub publish: Vec<Section>,
-    /// The commands to propose.
-    pub propose: Vec<(RequestId, ControlOperation)>,
 }
 
 impl RoleRequests {
@@ -96,12 +84,6 @@ impl RoleRequests {
     /// reach all subscribers.
     pub fn publish(&mut self, sections: impl IntoIterator<Item = Section>) {
         self.publish.extend(sections);
-    }
-
-    /// Proposes a command. [`RoleEvent::Outcome`] returns the outcome under the same `request`,
-    /// which the role chooses.
-    pub fn propose(&mut self, request: RequestId, command: ControlOperation) {
-        self.propose.push((request, command));
     }
 }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::access::NodePermissions;
-use super::member_info::MAX_ROLES;
-use crate::ids::{NodeId, ProposalId, PublicKey};
-pub use super::refusal::{Outcome, Refusal};
 use super::control_operation::ControlOperation;
+use super::member_info::MAX_ROLES;
+pub use super::refusal::{Outcome, Refusal};
+use crate::ids::{NodeId, ProposalId, PublicKey};
 use crate::time::Timestamp;
 
 /// The nodes from which the leader accepts a command.

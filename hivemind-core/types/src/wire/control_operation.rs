@@ -1,4 +1,4 @@
-//! The operations of the control plane's state machine. 
+//! The operations of the control plane's state machine.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -508,7 +508,6 @@ impl ControlOperation {
                 | Self::DeclareDatacenter { .. }
         )
     }
-
 
     /// The nodes that may propose this operation.
     ///

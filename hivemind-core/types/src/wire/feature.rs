@@ -170,9 +170,11 @@ impl FeatureName {
     }
 
     /// Whether it is [`SITES`].
-pub fn names_sites(&self) -> bool { self.as_str() == SITES }
+    pub fn names_sites(&self) -> bool {
+        self.as_str() == SITES
+    }
 
-/// Whether it is one of [`GATED`].
+    /// Whether it is one of [`GATED`].
     pub fn is_gated(&self) -> bool {
         GATED.contains(&self.as_str())
     }
@@ -211,6 +213,11 @@ impl FeatureProgress {
     pub fn new(lacking: Vec<NodeName>, remaining: Option<Duration>) -> Self {
         FeatureProgress { lacking, remaining }
     }
+}
+
+/// Whether a cluster has enabled all of [`GATED`].
+pub fn has_passed_gate(has_feature: &dyn Fn(&str) -> bool) -> bool {
+    GATED.into_iter().all(has_feature)
 }
 
 /// The names of all features in [`ALL`].

@@ -490,13 +490,16 @@ impl Grants {
 
     /// Whether a grant only appends, or names the prefix of a service.
     pub(crate) fn has_append_or_prefix(&self) -> bool {
-        self.iter().any(|grant| grant.only_appends() || grant.stream.prefix().is_some())
+        self.iter()
+            .any(|grant| grant.only_appends() || grant.stream.prefix().is_some())
     }
 
     /// Whether a grant names more than a region and a stream.
     pub(crate) fn has_path(&self) -> bool {
         self.iter().any(|grant| {
-            Pattern::new(&grant.region.0).and(Pattern::new(&grant.stream.0)).is_none()
+            Pattern::new(&grant.region.0)
+                .and(Pattern::new(&grant.stream.0))
+                .is_none()
         })
     }
 

@@ -9,6 +9,9 @@ use crate::keys::{self, Keys, Purpose, Signature};
 
 /// The maximum number of sections in a config.
 pub const MAX_SECTIONS: usize = 32;
+/// The section with what clients have announced on a host while its site was partitioned. The node
+/// publishes it, and no role declares it.
+pub const ANNOUNCED_SECTION: &str = "hivemind-announced";
 /// The maximum total size of all sections in a config, in bytes.
 pub const CONFIG_LIMIT: usize = 256 << 10;
 

@@ -207,7 +207,7 @@ impl MemberInfo {
 }
 
 /// Whether neither the regions among these roles nor the others exceed [`MAX_ROLES`].
-pub(crate) fn fit_one_host<'a>(roles: impl Iterator<Item = &'a SectionKind>) -> bool {
+pub fn fit_one_host<'a>(roles: impl Iterator<Item = &'a SectionKind>) -> bool {
     let (regions, others): (Vec<_>, Vec<_>) =
         roles.partition(|role| RegionName::of_role(role).is_some());
     regions.len() <= MAX_ROLES && others.len() <= MAX_ROLES

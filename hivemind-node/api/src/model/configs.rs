@@ -89,9 +89,9 @@ pub struct SyncCompleted {
 
 /// The services of all known hosts, sorted by name and host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Services {
+pub struct Services<T = ListedInstance> {
     /// The services of this page.
-    pub services: Vec<ListedInstance>,
+    pub services: Vec<T>,
     /// Hosts that are down, or left the cluster while this node was running, and the services that they had. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former: Vec<FormerHost>,

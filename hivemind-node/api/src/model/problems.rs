@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_types::internal::{Diagnosis, ProblemList, ProblemSeverity};
+use hivemind_types::{Diagnosis, ProblemList, ProblemSeverity};
 use serde::{Deserialize, Serialize};
 
 use crate::time_text::rfc3339;

@@ -33,7 +33,7 @@ pub struct LeftOut {
 
 impl LeftOut {
     /// What a region has left out of its reply. `None` if that is nothing.
-    pub fn of(left_out: hivemind_records::later::LeftOut) -> Option<Self> {
+    pub fn of(left_out: hivemind_records::LeftOut) -> Option<Self> {
         (!left_out.is_empty()).then_some(LeftOut {
             protected: left_out.protected,
             outside_grants: left_out.outside_grants,

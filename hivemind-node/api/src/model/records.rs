@@ -52,10 +52,7 @@ pub struct KeyPage {
 }
 
 /// Keys that were deleted together.
-#[derive(
-    Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
-#[non_exhaustive]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct DeletedKeys {
     /// Their number.
     pub count: u64,

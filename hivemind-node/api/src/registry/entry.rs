@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use hivemind_records::Record;
-use hivemind_records::internal::InstanceFilter;
+use hivemind_records::{InstanceFilter, Record};
 use hivemind_types::ids::NodeName;
 use serde_json::Value;
 use thiserror::Error;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use hivemind_types::role::ProblemReporter;
 
 use crate::supervisor::Supervisor;
@@ -65,7 +65,7 @@ impl State {
     fn report(&self) {
         // Short lists of problems omit the last ones, so a source with many must not come first.
         let mut sources: Vec<&Vec<Symptom>> = self.problems.values().collect();
-        sources.sort_by_key(|problems| problems.len());
+        sources.sort_by_cached_key(|problems| problems.len());
         if let Some(target) = &self.target {
             target.report(sources.into_iter().flatten().cloned().collect());
         }

@@ -128,20 +128,16 @@ async fn enable(
         let absent = lock_out::absent_hosts(client).await?;
         lock_out::warn(effect, &absent, printer);
         confirm(absent.is_empty(), printer)?;
-}
-change(client, Action::Enable, choice, printer).await?;
+    }
+    change(client, Action::Enable, choice, printer).await?;
     if yes {
         lock_out::warn_if_known(effect, lock_out::absent_hosts(client).await, printer);
     }
     Ok(())
 }
 
-
 /// Whether the command would enable a feature.
-async fn would_enable(
-    client: &ApiClient,
-    choice: &FeatureChoice,
-) -> Result<bool, CliError> {
+async fn would_enable(client: &ApiClient, choice: &FeatureChoice) -> Result<bool, CliError> {
     let mut pending = client.get::<Features>(FEATURES).await?.features;
     pending.retain(|state| {
         !state.enabled

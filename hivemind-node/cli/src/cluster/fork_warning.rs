@@ -1,7 +1,7 @@
 //! The warning after a revocation in a cluster whose history has forked.
 
 use hivemind_api::model::Problems;
-use hivemind_core::internal::FORK_PROBLEM;
+use hivemind_core::FORK_PROBLEM;
 
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::Printer;

@@ -7,7 +7,7 @@ use clap::Args;
 use hivemind_api::model::{
     ActionBody, ActionResult, EvictedToken, HostQueues, HttpRouteList, MemberState,
 };
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::ids::NodeName;
 
 use super::access::id_prefix::short_id;

@@ -7,12 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, STALE_SINCE};
-use hivemind_api::{SNAPSHOT_FORMAT, SNAPSHOT_VERSION};
-use hivemind_client::internal::{ApiResponse, NodeClient, RetryPolicy, SendError};
-use hivemind_client::{
-    ApiRequest, ConnectError, EventSource, Limits, MAX_RESPONSE_BYTES, RegionClient, Response,
-    ServerAddress, ServerSentEvent,
+use hivemind_api::{FAIL_FAST, PREFER_COMPLETE, SNAPSHOT_FORMAT, SNAPSHOT_VERSION, STALE_SINCE};
+use hivemind_client::RegionClient;
+use hivemind_client::internal::{
+    ApiRequest, ApiResponse, ConnectError, EventSource, Limits, MAX_RESPONSE_BYTES, NodeClient,
+    Response, RetryPolicy, SendError, ServerAddress, ServerSentEvent,
 };
 use hivemind_core::wire::region::RegionName;
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
@@ -746,7 +745,7 @@ mod tests {
         };
         let format = |client: &ApiClient| {
             let services: Services = client.parse_event(&event).unwrap();
-            let row = |one: &hivemind_api::model::ServiceInstance| {
+            let row = |one: &hivemind_api::model::ListedInstance| {
                 vec![one.name.clone(), one.tags.join(",")]
             };
             table(&["SERVICE", "TAGS"], services.services.iter().map(row))

@@ -5,8 +5,7 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::internal::RetryPolicy;
-use hivemind_client::{EventSource, ServerSentEvent};
+use hivemind_client::internal::{EventSource, RetryPolicy, ServerSentEvent};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use tokio::time::sleep;

@@ -1,8 +1,9 @@
 //! Turns the failure of a request into a message and an exit status.
 
 use hivemind_api::model::ApiErrorBody;
-use hivemind_client::internal::{AttemptError as _, SendError, Verdict};
-use hivemind_client::{ExchangeError, ServerAddress};
+use hivemind_client::internal::{
+    AttemptError as _, ExchangeError, SendError, ServerAddress, Verdict,
+};
 use hivemind_core::printable::Printable;
 
 use super::server_address::explain;

@@ -4,7 +4,7 @@ use hivemind_api::model::{
     AdmittedHosts, Configs, FailedHost, FailedHosts, KeyPage, Members, PossibleTargets, Services,
     SessionList,
 };
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_sections::catalog::names;
 use serde::de::DeserializeOwned;
 

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use hivemind_api::DEFAULT_HTTP_PORT;
-use hivemind_client::{AddressError, ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
+use hivemind_client::AddressError;
+use hivemind_client::internal::{ConnectError, NodeUrl, ServerAddress, read_ca_certificates};
 use hivemind_core::ids::NodeName;
 use hivemind_daemon::settings_file::{
     DEFAULT_CONFIG, EffectiveSettings, NodeSettings, SOCKET_FILE, SettingsFileError,

@@ -8,7 +8,7 @@ use hivemind_api::model::{
     Streams,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::routes::{self, Route};
+use hivemind_client::internal::routes::{self, Route};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::{Revision, StreamName, Subject, SubjectFilter};
 use serde::Serialize;

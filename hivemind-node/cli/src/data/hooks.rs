@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{KeyPage, Problems, Record, Status, WebHook, Written};
 use hivemind_api::registry::{Endpoint, EntryName, hide_password};
 use hivemind_api::text_table::table;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::duration_text::{format as format_duration, parse as parse_duration};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Revision;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::{Record, RecordPage};
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::EVENTS;
 use hivemind_core::wire::host_selector::HostSelector;

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use hivemind_api::model::{EventCount, HostQueue, HostQueues, OwnQueue, SetAsideEvent};
 use hivemind_api::text_table::table;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::regions::StreamName;
 use serde_json::{Value, json};
 

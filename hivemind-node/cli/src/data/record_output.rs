@@ -1,7 +1,7 @@
 //! Prints records.
 
 use hivemind_api::model::{Gap, Record};
-use hivemind_client::ServerSentEvent;
+use hivemind_client::internal::ServerSentEvent;
 use hivemind_core::printable::Printable;
 use serde_json::{Value, json};
 

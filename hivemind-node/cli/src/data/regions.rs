@@ -8,7 +8,7 @@ use hivemind_api::model::{
     Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions, Streams,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 

@@ -13,7 +13,7 @@ use hivemind_api::model::{
 use hivemind_api::registry::{BOUND, Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
 use hivemind_api::text_table::table;
 use hivemind_base::text_file;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::duration_text::parse as parse_duration;
 use serde_json::{Map, Value};
 

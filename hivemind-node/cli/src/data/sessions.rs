@@ -5,8 +5,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use hivemind_api::model::{SessionBody, SessionInfo, SessionList};
 use hivemind_api::text_table::table;
-use hivemind_client::later::SessionId;
-use hivemind_client::routes;
+use hivemind_client::SessionId;
+use hivemind_client::internal::routes;
 use hivemind_core::duration_text::{format as format_duration, parse as parse_duration};
 
 use crate::connection::client::ApiClient;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{KeptVersions, RecordPage, Stream, StreamBody};
-use hivemind_client::{ApiRequest, routes};
+use hivemind_client::internal::{ApiRequest, routes};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::regions::StreamName;
 use hivemind_core::size_text;

@@ -8,8 +8,8 @@ use hivemind_api::model::{
     Streams, Written,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::ApiRequest;
-use hivemind_client::routes::{self, Route};
+use hivemind_client::internal::ApiRequest;
+use hivemind_client::internal::routes::{self, Route};
 use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
 use hivemind_core::size_text;
 use hivemind_daemon::settings_file::format_duration;
@@ -375,7 +375,7 @@ async fn show(client: &ApiClient, name: &StreamName, printer: &Printer) -> Resul
         ""
     };
     printer.data(
-        &json!({ "stream": stream, "consumers": consumers.consumers, "protected": is_protected }),
+        &json!({ "stream": stream, "consumers": consumers.consumers, "protected": found.protected }),
         |_| {
             let Stream {
                 name,

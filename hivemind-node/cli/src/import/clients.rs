@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_api::model::{GrantsSetting, OwnAccess};
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT};
 use hivemind_core::wire::grants::{Grant, Grants, Right};
-use hivemind_records::internal::{ALL_KEYS, EXCEPTION};
+use hivemind_records::{ALL_KEYS, EXCEPTION};
 use hivemind_sections::catalog::names;
 
 use super::cluster::{Cluster, KEY_TABLE};

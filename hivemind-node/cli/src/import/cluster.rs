@@ -8,14 +8,13 @@ use hivemind_api::model::{
     ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Member, Status, StepBody,
     TransactionBody, VotingStatus,
 };
-use hivemind_client::later::PROTECTED;
-use hivemind_client::routes;
+use hivemind_client::internal::{PROTECTED, routes};
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::NodeSettings;
-use hivemind_records::internal::marked_path;
+use hivemind_records::marked_path;
 use hivemind_sections::catalog::names;
 
 use super::consul::site::Site;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::names;

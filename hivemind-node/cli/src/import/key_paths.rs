@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_core::wire::grants::{Grant, Grants, Right};
-use hivemind_records::internal::{ALL_KEYS, EXCEPTION};
+use hivemind_records::{ALL_KEYS, EXCEPTION};
 
 use super::cluster::KEY_TABLE;
 use super::consul::policy::{Access, NameRules, any_with_prefix};

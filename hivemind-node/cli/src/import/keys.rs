@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_api::key_escape::{escape, unescape};
 use hivemind_api::model::{KeyEntry, StepBody};
-use hivemind_client::later::{MAX_STEPS, PROTECTED};
+use hivemind_client::internal::{MAX_STEPS, PROTECTED};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
 

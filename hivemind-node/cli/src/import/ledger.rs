@@ -27,8 +27,7 @@ use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{NewRecord, RecordBatch, RecordPage, Stream, StreamBody, Written};
-use hivemind_client::later::PROTECTED;
-use hivemind_client::routes;
+use hivemind_client::internal::{PROTECTED, routes};
 use hivemind_core::keys::hash;
 use serde::{Deserialize, Serialize};
 

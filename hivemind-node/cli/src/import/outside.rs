@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use hivemind_api::registry::{OutsideService, TABLE};
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_sections::catalog::{CheckState, OutsideNode, ServiceEntry};
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{Health, WhenAllFail};

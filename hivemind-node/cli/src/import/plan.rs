@@ -249,7 +249,7 @@ impl Plan {
 
     /// Groups the lines by their kinds.
     pub(super) fn sorted(mut self) -> Self {
-        self.lines.sort_by_key(|line| line.kind);
+        self.lines.sort_by_cached_key(|line| line.kind);
         self
     }
 

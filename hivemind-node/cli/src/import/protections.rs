@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{GrantsSetting, StepBody};
-use hivemind_client::later::MAX_STEPS;
-use hivemind_records::internal::{ALL_KEYS, EXCEPTION, mark_of};
+use hivemind_client::internal::MAX_STEPS;
+use hivemind_records::{ALL_KEYS, EXCEPTION, mark_of};
 
 use super::cluster::{self, CREDENTIAL_ADVICE, Cluster, Entries, KEY_TABLE};
 use super::consul::policy::{Access, any_with_prefix};

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use hivemind_api::model::{ConfirmedDate, Regions};
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::wire::region::RegionName;
 use serde::Serialize;
 

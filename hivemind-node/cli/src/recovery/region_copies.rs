@@ -8,7 +8,7 @@ use hivemind_api::model::{
     Region, RegionCopies, RegionCopy, RegionCopyReport, RegionPlan, RegionRecoveryBody,
 };
 use hivemind_api::text_table::table;
-use hivemind_client::ApiRequest;
+use hivemind_client::internal::ApiRequest;
 use hivemind_core::wire::region::RegionName;
 use http::Method;
 

@@ -4,10 +4,10 @@ use std::path::Path;
 
 use hivemind_api::model::Region;
 use hivemind_api::rfc3339;
-use hivemind_core::internal::RegionBackup;
+use hivemind_core::RegionBackup;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::backup::BackupFile;
-use hivemind_runtime::internal::head_for_upload;
+use hivemind_runtime::head_for_upload;
 use serde::de::IgnoredAny;
 use serde_json::json;
 

@@ -9,12 +9,12 @@ use clap::Args;
 use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::{RegionBackup, is_recovered_with_cluster};
 use hivemind_core::machine::{Backup, DecodedBackup};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::role::RoleDescriptor;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{RegionBackup, is_recovered_with_cluster};
 use hivemind_daemon::ROLES;
 use hivemind_daemon::settings_file::{EffectiveSettings, NodeSettings, SettingsSources};
 use hivemind_pki::CertificateAuthority;
@@ -22,8 +22,7 @@ use hivemind_runtime::backup::{BackupFile, RestoredVoter, SealedText};
 use hivemind_runtime::enroll::{
     ClusterStatus, ask_for_copies, ask_members, likely_hosts_of_copies,
 };
-use hivemind_runtime::internal::find_working_member;
-use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses};
+use hivemind_runtime::{RecoveryKey, RecoveryStatement, advertised_addresses, find_working_member};
 use hivemind_services::region_copies::region_plans;
 use hivemind_storage::DataFolderSetup;
 use rustls::pki_types::CertificateDer;

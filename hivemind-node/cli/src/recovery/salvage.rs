@@ -10,9 +10,8 @@ use hivemind_api::text_table::table;
 use hivemind_client::internal::stream_for_salvage;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::later::Entry;
 use hivemind_records::store::FileBacked as _;
-use hivemind_records::{RegionState, StreamName};
+use hivemind_records::{Entry, RegionState, StreamName};
 use serde::Serialize;
 use tokio::time::{Instant, sleep};
 

@@ -7,11 +7,10 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{UploadPiece, UploadProgress};
-use hivemind_client::internal::Piece;
-use hivemind_client::routes;
+use hivemind_client::internal::{Piece, routes};
 use hivemind_core::size_text;
 use hivemind_core::wire::run::RunFile;
-use hivemind_runtime::internal::Upload;
+use hivemind_runtime::Upload;
 use tokio::time::{Instant, timeout};
 
 use crate::connection::client::ApiClient;

@@ -206,7 +206,7 @@ impl Follower<'_> {
             .filter(|(_, output)| output.error.is_none())
             .filter(is_wanted)
             .collect();
-        wanted.sort_by_key(|(host, output)| {
+        wanted.sort_by_cached_key(|(host, output)| {
             (!has_ended(&self.state.targets[*host]), output.next_read)
         });
         let mut has_more = wanted

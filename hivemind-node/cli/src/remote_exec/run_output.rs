@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{RunOutput, RunTarget};
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::{KEPT_OUTPUT_BYTES, MAX_OUTPUT_BYTES};
 

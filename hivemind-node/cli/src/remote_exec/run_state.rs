@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_api::model::{ReplacedTurn, Run, RunDetail, RunTarget, RunTargetState};
-use hivemind_client::internal::RetryPolicy;
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::{RetryPolicy, percent_encoded};
 use serde::Serialize;
 
 use super::run_file::progress_text;
@@ -174,7 +173,7 @@ pub(crate) fn state_text(target: &RunTarget) -> String {
 /// The numbers of the targets that have ended without success, with their names for people.
 pub(super) fn unsuccessful_counts(run: &Run) -> Vec<(u32, &'static str)> {
     let all = run.failed;
-    match described.untouched {
+    match run.untouched {
         Some(untouched) => vec![
             (all.saturating_sub(untouched), "failed"),
             (untouched, "untouched"),

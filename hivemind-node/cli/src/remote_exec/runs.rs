@@ -8,7 +8,7 @@ use hivemind_api::model::{
 };
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::size_text;
 use hivemind_core::time::Timestamp;
 

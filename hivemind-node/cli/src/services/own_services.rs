@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use hivemind_api::model::{
     DrainBody, HostServicesResult, ListedInstance, ReportBody, ReportedStatus,
 };
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::wire::access::Label;
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::ServiceEntry;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use clap::Subcommand;
 use hivemind_api::model::{HttpRouteList, ListedRoute, ReleaseRouteBody, ReleaseRouteResult};
 use hivemind_api::text_table::table;
-use hivemind_core::internal::host_list;
+use hivemind_core::host_list;
 use hivemind_sections::{Url, describe_target, is_server_name_of};
 
 use super::configs::note_if_incomplete;

@@ -118,8 +118,11 @@ async fn create_cluster(
     settings.control.admission = AdmissionPolicy::Enrolled;
     settings.control.recovery_key = Some(recovery_key);
     // A cluster starts with the features of its first node. The daemon announces the others later.
-    let held = settings.features.extract_if(.., |feature| holds_features && !feature.is_gated()).collect();
-let builder = hivemind_daemon::node_builder(new_node.settings())
+    let held = settings
+        .features
+        .extract_if(.., |feature| holds_features && !feature.is_gated())
+        .collect();
+    let builder = hivemind_daemon::node_builder(new_node.settings())
         .site(new_node.site().cloned())
         .new_cluster(ca)
         .settings(settings);
@@ -184,7 +187,7 @@ async fn hold_features(
     for feature in features {
         if !matches!(
             handle
-                .propose_operation(ControlOperation::HoldFeature {
+                .propose(ControlOperation::HoldFeature {
                     feature: feature.clone()
                 })
                 .await,

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::{io, thread};
 
-use hivemind_client::daemon_user_and_group;
+use hivemind_client::internal::daemon_user_and_group;
 use hivemind_daemon::settings_file::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET};
 use rustix::fs::OFlags;
 use rustix::process::{Gid, Uid};
@@ -96,7 +96,7 @@ impl InstalledService {
                 .build()
                 .map_err(failed)?;
             let result = runtime.block_on(work());
-            hivemind_runtime::internal::shut_down_promptly(runtime);
+            hivemind_runtime::shut_down_promptly(runtime);
             result
         };
         thread::scope(|scope| scope.spawn(work).join())

@@ -226,8 +226,8 @@ class Connection:
         """Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive."""
         return await self._send_to_any(request, [])
 
-    async def change(self, request: Request, *, needs_upgrade: bool = False) -> httpx.Response:
-        """Sends a change until its outcome is known. `needs_upgrade`: a cluster of version 0.1.1 would apply it twice."""
+    async def change(self, request: Request) -> httpx.Response:
+        """Sends a change until its outcome is known."""
         request = request.with_key()
         tried: list[_Node] = []
         try:
@@ -241,8 +241,7 @@ class Connection:
             if self._is_one_sender:
                 node = self._after(node)
             with _in_doubt():
-                if not needs_upgrade or "hivemind-repeats-writes" in (await self._send_to(node, Request("GET", "/healthz"))).headers:
-                    return await self._send_to(node, request)
+                return await self._send_to(node, request)
         raise unknown
 
     async def patiently(self, call: Callable[[], Awaitable[T]], until: float = math.inf, *, stop: Flag | None = None) -> T:

@@ -43,7 +43,7 @@ class BaseTransaction:
         wait = max([RESTART_WAIT, *(lease.remaining() + 2 * RETRY_DELAY for lease in self._leases)])
         try:
             async with connection.use():
-                return await connection.outlast_restart(lambda: connection.change(request, needs_upgrade=True), wait, bool(self._leases))
+                return await connection.outlast_restart(lambda: connection.change(request), wait, bool(self._leases))
         except Error as error:
             for lease in self._leases:
                 if error.is_temporary and (loss := lease.loss()):

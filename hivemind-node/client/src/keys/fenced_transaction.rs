@@ -4,14 +4,14 @@
 use std::sync::Arc;
 
 use hivemind_api::LockName;
-use hivemind_records::internal::{Fence, Refusal, requests};
+use hivemind_records::{Fence, Refusal, requests};
 
 use super::key_client::whole;
-use crate::error::Refused as _;
-use crate::later::{MAX_STEPS, Outcome, Transaction};
+use crate::keys::key_client::KeyClient;
 use crate::lock::table::registry;
 use crate::sending::Requests as _;
-use crate::{ClientError, Consistency, KeyClient, Revision, StreamName};
+use crate::{ClientError, Consistency, Revision, StreamName};
+use hivemind_records::{MAX_STEPS, Outcome, Transaction};
 
 /// The step `check_lock`.
 #[derive(Clone, Debug)]
@@ -127,7 +127,7 @@ impl FencedTransaction {
             return Err(error);
         };
         let lost = self.locks.iter().find(|lock| {
-            lock.name.lease_key() == subject && (lock.token != found || found == Revision(0))
+            lock.name.lease_key() == *subject && (lock.token != *found || *found == Revision(0))
         });
         Err(lost.map_or(error, LockStep::lost))
     }
@@ -135,13 +135,6 @@ impl FencedTransaction {
     /// The error for the first step on a key that has failed.
     pub fn failure(&self, outcome: &Outcome) -> Option<ClientError> {
         first_failure(&self.keys, &self.locks, outcome)
-    }
-}
-
-impl ClientError {
-    /// The error for the first step of a transaction that has failed.
-    pub fn of_outcome(transaction: &Transaction, outcome: &Outcome) -> Option<Self> {
-        first_failure(transaction, &[], outcome)
     }
 }
 

@@ -2,14 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::error::Refused as _;
-use crate::later::{
-    CredentialTie, Entries, EntryQuery, MemberTie, Outcome, SESSIONS_TABLE, Session,
-    SessionCommand, SessionId, Transaction,
-};
+use crate::node_access::NodeSide as _;
 use crate::sending::{Link, Requests};
-use crate::{ClientError, Consistency, NodeSide as _, RegionClient, Revision, StreamName};
-use hivemind_records::internal::{Refusal, requests};
+use crate::{ClientError, Consistency, RegionClient, Revision, StreamName};
+use hivemind_records::{
+    CredentialTie, Entries, EntryQuery, MemberTie, Outcome, Refusal, SESSIONS_TABLE, Session,
+    SessionCommand, SessionId, Transaction, requests,
+};
 use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::role_api::ApiNode;

@@ -1,7 +1,6 @@
 //! Selects records, and lists the selected keys of a table page by page.
 
-use hivemind_records::internal::Query;
-use hivemind_records::{ReadStart, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_records::{Query, ReadStart, Revision, StreamName, Subject, SubjectFilter};
 
 use crate::Records;
 
@@ -49,12 +48,9 @@ impl RecordSelection {
             .rmatch_indices('/')
             .filter(|(end, _)| *end <= MAX_FOLDER_BYTES)
             .map(|(end, _)| &prefix[..end]);
-        let valid = folders.filter(|folder| Subject::key(&format!("{folder}/x")).is_ok());
-        // Every version takes a short filter.
-        let mut filters =
-            valid.filter_map(|folder| SubjectFilter::new(&format!("{folder}/>")).ok());
-        filters
-            .find(SubjectFilter::is_short)
+        folders
+            .filter(|folder| Subject::key(&format!("{folder}/x")).is_ok())
+            .find_map(|folder| SubjectFilter::new(&format!("{folder}/>")).ok())
             .unwrap_or_else(SubjectFilter::all)
     }
 

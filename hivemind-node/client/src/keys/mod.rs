@@ -15,10 +15,11 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::partial_lists::require_whole;
+use crate::keys::key_pages::{KeyPages, RecordSelection};
 use crate::sending::Requests as _;
 use crate::{
-    ClientError, Consistency, KeyPages, NewRecord, Record, RecordSelection, RegionClient, Revision,
-    StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, NewRecord, Record, RegionClient, Revision, StreamName, Subject,
+    SubjectFilter,
 };
 
 /// The maximum number of keys in one response.

@@ -10,16 +10,18 @@ use hivemind_api::PARTIAL_RESULT;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::TABLE as REGISTRY;
 use hivemind_records::access::{Access, AccessError, AccessRules};
-use hivemind_records::internal::{Query, Refusal, check_registry_key};
+use hivemind_records::{Query, Refusal, check_registry_key};
 use hivemind_types::wire::grants::Right;
 use tokio::time::timeout;
 
-use crate::later::{LeftOut, PROTECTED};
+use crate::keys::key_client::KeyClient;
+use crate::keys::key_pages::{KeyPages, RecordSelection};
+use crate::node_access::{BoxFuture, NodeSide as _};
 use crate::sending::Requests as _;
 use crate::{
-    BoxFuture, ClientError, Consistency, KeyClient, KeyPages, NodeSide as _, RecordSelection,
-    Records, RegionClient, Revision, StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, Records, RegionClient, Revision, StreamName, Subject, SubjectFilter,
 };
+use hivemind_records::{LeftOut, PROTECTED};
 
 /// How long a refusal waits for grants that the node may not know yet.
 const NEW_GRANTS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -82,7 +84,7 @@ fn partial_result(reason: AccessError) -> ClientError {
 }
 
 impl KeyClient<'_> {
-    /// What this client does not get in a list of the keys with a prefix. 
+    /// What this client does not get in a list of the keys with a prefix.
     pub async fn left_out(
         &self,
         table: &StreamName,
@@ -165,7 +167,7 @@ impl KeyClient<'_> {
         consistency: Consistency,
     ) -> Result<(Vec<String>, Revision), ClientError> {
         let mut paths = Vec::new();
-        if  table.as_str() == REGISTRY {
+        if table.as_str() == REGISTRY {
             return Ok((paths, Revision(u64::MAX)));
         }
         let mut pages = KeyPages::new(

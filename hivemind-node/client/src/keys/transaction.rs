@@ -9,7 +9,6 @@ use serde::Serialize;
 
 use super::fenced_transaction::{FencedTransaction, LockStep};
 use crate::keys::to_json;
-use crate::later::{Condition, Step, Value};
 use crate::lock::table::lock_name;
 use crate::transport::http_client::parse;
 use crate::transport::http_records::{check_sizes, record};
@@ -17,6 +16,7 @@ use crate::unique_id::unique_id;
 use crate::{
     ClientError, Consistency, HttpClient, Record, RegionClient, Revision, Session, Subject, routes,
 };
+use hivemind_records::{Condition, Step, Value};
 
 /// Up to 128 steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is
 /// written.
@@ -86,7 +86,7 @@ impl Transaction {
 
     /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this
     /// [token](crate::Lock::token). So a former holder cannot write, however long it was paused.
-    
+
     pub fn check_lock(mut self, name: &str, token: u64) -> Self {
         match lock_name(name) {
             Ok(name) => self.steps.check_lock(name, Revision(token)),
@@ -197,7 +197,7 @@ async fn commit_over_http(
         &http.for_leader()
     };
     match http
-        .send_until_decided_if_safe(&request.idempotency_key(unique_id()))
+        .send_until_decided(&request.idempotency_key(unique_id()))
         .await
     {
         Err(ClientError::Rejected(problem))

@@ -11,10 +11,11 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::table::{Contender, Holder, entry_name, lock_name};
 use self::wait_queue::{QueueEntry, QueueStatus};
+use crate::node_access::BoxFuture;
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::stop::Stop;
 use crate::unique_id::unique_id;
-use crate::{BoxFuture, ClientError, RETRY_DELAY, RegionClient, Revision};
+use crate::{ClientError, RETRY_DELAY, RegionClient, Revision};
 
 /// A contender asks again after this time, because the node at which it waits may be partitioned.
 const POLL: Duration = Duration::from_secs(15);

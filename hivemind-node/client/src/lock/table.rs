@@ -6,18 +6,20 @@ use std::time::Duration;
 use hivemind_api::LockName;
 use hivemind_api::model::{self, ApiErrorKind, LeaseBody};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, TABLE};
-use hivemind_records::internal::{Query, requests};
+use hivemind_records::{Query, requests};
 use serde_json::json;
 
-use crate::error::Refused as _;
+use crate::keys::key_pages::RecordSelection;
 use crate::renewals::Lease;
+use crate::request::ApiRequest;
 use crate::routes::{self, Route};
 use crate::sending::Requests as _;
 use crate::transport::http_client::parse;
 use crate::unique_id::unique_id;
+use crate::watcher::cursor::WatchCursor;
 use crate::{
-    ApiRequest, ClientError, Consistency, NewRecord, ReadStart, RecordSelection, Records,
-    RegionClient, Revision, StreamConfig, StreamName, SubjectFilter, WatchCursor, milliseconds,
+    ClientError, Consistency, NewRecord, ReadStart, Records, RegionClient, Revision, StreamConfig,
+    StreamName, SubjectFilter, milliseconds,
 };
 
 pub(crate) fn registry() -> StreamName {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hivemind_api::LockTurn;
-use hivemind_records::internal::Wanted;
+use hivemind_records::Wanted;
 use tokio::time::timeout;
 
 use super::table::{Contender, registry};

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
-use hivemind_api::{REPEATS_WRITES, registry};
+use hivemind_api::registry;
 use http::{HeaderMap, Method, StatusCode};
 use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
@@ -37,6 +37,7 @@ impl HttpClient {
     ///
     /// # Errors
     /// [`ClientError`].
+    #[doc(hidden)]
     pub async fn call<T: DeserializeOwned>(&self, request: &ApiRequest) -> Result<T, ClientError> {
         parse(&self.send(request).await?)
     }
@@ -59,28 +60,10 @@ impl HttpClient {
         }
     }
 
-    /// Sends a change that all versions recognize by its `Idempotency-Key`, or whose retry does no
-    /// harm.
+    /// Sends a change that a node recognizes by its `Idempotency-Key`, or whose retry does no harm.
     pub(crate) async fn send_until_decided(
         &self,
         request: &ApiRequest,
-    ) -> Result<ApiResponse, ClientError> {
-        self.repeat(request, false).await
-    }
-
-    /// The same for a change that only an upgraded cluster recognizes. Another one gets it only
-    /// once.
-    pub(crate) async fn send_until_decided_if_safe(
-        &self,
-        request: &ApiRequest,
-    ) -> Result<ApiResponse, ClientError> {
-        self.repeat(request, true).await
-    }
-
-    async fn repeat(
-        &self,
-        request: &ApiRequest,
-        needs_upgrade: bool,
     ) -> Result<ApiResponse, ClientError> {
         let mut attempts = Attempts::new(WRITE_REPETITION);
         let (mut number, mut result) = self.send_to_any(request).await;
@@ -89,16 +72,7 @@ impl HttpClient {
             if self.is_one_sender() {
                 number = self.after(number);
             }
-            let is_safe = !needs_upgrade
-                || self
-                    .probe(number)
-                    .await
-                    .is_some_and(|headers| headers.contains_key(REPEATS_WRITES));
-            result = if is_safe {
-                self.send_to(number, request).await
-            } else {
-                Err(ClientError::Unsupported)
-            };
+            result = self.send_to(number, request).await;
         }
         result
     }
@@ -258,24 +232,23 @@ impl HttpClient {
     async fn until_silent(&self, number: usize) {
         loop {
             sleep(PROBE_TIME).await;
-            if self.probe(number).await.is_some() {
+            if self.responds(number).await {
                 continue;
             }
             for other in (0..self.servers.len()).filter(|other| *other != number) {
-                if self.probe(other).await.is_some() {
+                if self.responds(other).await {
                     return;
                 }
             }
         }
     }
 
-    /// The headers with which a node responds. A refusal is a response, but the error of a proxy is
-    /// not.
-    async fn probe(&self, number: usize) -> Option<HeaderMap> {
+    /// A refusal is a response, but the error of a proxy is not.
+    async fn responds(&self, number: usize) -> bool {
         let exchange = async {
             // Later requests use the connection, and it is checked only when it is opened for a
             // credential.
-            let mut response = self.servers[number]
+            let response = self.servers[number]
                 .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
                 .await
                 .inspect_err(|error| {
@@ -283,11 +256,11 @@ impl HttpClient {
                     tracing::debug!(%peer, %error, "cannot probe a node");
                 })
                 .ok()?;
-            let headers =
-                (!response.status.is_server_error()).then(|| std::mem::take(&mut response.headers));
-            response.read().await.ok().and(headers)
+            let status = response.status;
+            response.read().await.ok()?;
+            Some(status)
         };
-        timeout(PROBE_TIME, exchange).await.ok()?
+        matches!(timeout(PROBE_TIME, exchange).await, Ok(Some(status)) if !status.is_server_error())
     }
 
     /// Runs a call of this client. If it takes longer than `limit`, and there are other nodes, ends

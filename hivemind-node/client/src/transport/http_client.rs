@@ -234,7 +234,7 @@ impl HttpClient {
     ///
     /// # Errors
     /// [`HttpSettingsError::Credential`].
-    pub fn of_endpoint(
+    pub(crate) fn of_endpoint(
         endpoint: Arc<Endpoint>,
         credential: Option<&str>,
     ) -> Result<Self, HttpSettingsError> {

@@ -8,10 +8,10 @@ use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::model::{self, ApiErrorBody, ApiErrorKind};
 use hivemind_api::{ALLOW_PARTIAL, FAIL_FAST, STALE_SINCE};
-use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written};
 use hivemind_records::{
-    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, ReadStart,
-    Record, Revision, Settlement, StreamConfig, StreamName, StreamStatus, Subject, SubjectFilter,
+    ConsumerConfig, ConsumerStatus, Delivery, FailedRecord, MAX_BODY_BYTES, NewRecord, Operation,
+    Page, Query, ReadStart, Record, Refusal, Reply, Revision, Settlement, StreamConfig, StreamName,
+    StreamStatus, Subject, SubjectFilter, Written,
 };
 use hivemind_types::time::Timestamp;
 use http::HeaderValue;
@@ -20,10 +20,11 @@ use time::format_description::well_known::Rfc3339;
 
 use super::http_client::{HttpClient, parse};
 use super::node_client::ApiResponse;
+use crate::node_access::BoxFuture;
 use crate::request::{ApiRequest, IDEMPOTENCY_KEY};
 use crate::routes::{self, Route};
 use crate::sending::{DatedReply, Link};
-use crate::{BoxFuture, ClientError, Consistency, RegionClient};
+use crate::{ClientError, Consistency, RegionClient};
 
 /// How long a node may wait for records.
 pub(crate) const WAIT: Duration = Duration::from_secs(30);

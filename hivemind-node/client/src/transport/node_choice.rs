@@ -89,7 +89,8 @@ mod tests {
     use tokio::net::TcpListener;
     use tokio::time::timeout;
 
-    use crate::{ApiRequest, HttpClient, HttpSettings};
+    use crate::request::ApiRequest;
+    use crate::{HttpClient, HttpSettings};
 
     #[tokio::test]
     async fn cancelled_calls_move_the_client_on_but_cancelled_long_polls_do_not() {

@@ -7,11 +7,11 @@ use bytes::Bytes;
 use hivemind_api::model::ApiErrorBody;
 use http::{HeaderMap, HeaderValue, StatusCode};
 
+use crate::request::ApiRequest;
 use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
-use crate::{
-    ApiRequest, Endpoint, ExchangeError, HttpClient, HttpSettingsError, Limits, Response,
-    ServerAddress,
-};
+use crate::transport::endpoint::{Endpoint, ExchangeError, Limits, Response};
+use crate::transport::server_address::ServerAddress;
+use crate::{HttpClient, HttpSettingsError};
 
 /// A complete response with a status from 200 to 299.
 #[derive(Debug)]

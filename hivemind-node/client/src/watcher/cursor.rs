@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use hivemind_records::internal::Query;
-use hivemind_records::{ReadStart, Revision};
+use hivemind_records::{Query, ReadStart, Revision};
 
 use crate::keys::key_pages::{KeyPages, RecordSelection};
 use crate::sending::Requests as _;

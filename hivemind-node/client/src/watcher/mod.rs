@@ -5,8 +5,9 @@ pub(crate) mod cursor;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::internal::{Query, Refusal, requests};
-use hivemind_records::{ReadStart, Record, Revision, StreamName, SubjectFilter};
+use hivemind_records::{
+    Query, ReadStart, Record, Refusal, Revision, StreamName, SubjectFilter, requests,
+};
 use tokio::time::{Instant, sleep};
 
 use self::cursor::{WatchCursor, has_news};

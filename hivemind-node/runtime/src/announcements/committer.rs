@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::internal::{Refusal, delete_own_instance, put_own_instance, with_secret};
-use hivemind_client::{ClientError, NodeSide as _, RegionClient};
+use hivemind_client::internal::{
+    NodeSide as _, delete_own_instance, put_own_instance, with_secret,
+};
+use hivemind_client::{ClientError, Refusal, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::regions::{NewRecord, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
@@ -55,7 +57,7 @@ async fn commit_all(node: &NodeHandle) -> bool {
             .collect()
     };
     // A contact can be short, so living instances go first.
-    waiting.sort();
+    waiting.sort_unstable();
     let mut has_failures = false;
     for batch in waiting.chunks(CONCURRENT_COMMITS) {
         if is_cut_off(node) {

@@ -19,15 +19,15 @@ use std::time::Duration;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::Entry;
 use hivemind_base::supervisor::TaskTracker;
-use hivemind_client::internal::{Refusal, check_instance_owner, rejection};
-use hivemind_client::{BoxFuture, ClientError, NodeSide as _, RegionClient};
+use hivemind_client::internal::{BoxFuture, NodeSide as _, check_instance_owner, rejection};
+use hivemind_client::{ClientError, Refusal, RegionClient};
 use hivemind_core::keys::hash;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject, SubjectFilter};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
-use hivemind_records::internal::check_registry_key;
+use hivemind_records::check_registry_key;
 use tokio::sync::{RwLock, watch};
 use tokio::time::timeout;
 
@@ -112,9 +112,7 @@ impl<'a> Announcements<'a> {
 
     /// Whether the host has a site .
     pub fn are_possible(self) -> bool {
-        self.node
-            .view()
-            .is_some_and(|view| view.site().is_some() )
+        self.node.view().is_some_and(|view| view.site().is_some())
     }
 
     /// Whether a read of the registry can find nothing but the entries of this host.

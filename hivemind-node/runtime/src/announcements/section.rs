@@ -12,10 +12,10 @@ use hivemind_core::view::View;
 use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
-use hivemind_records::internal::check_registry_key;
+use hivemind_records::check_registry_key;
 use hivemind_sections::dns_names::parse_label;
 use hivemind_sections::{HostSection, Section as _, ServiceSection};
-use hivemind_types::internal::ANNOUNCED_SECTION;
+use hivemind_types::wire::host_config::ANNOUNCED_SECTION;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 

@@ -18,10 +18,9 @@ use std::fmt::Display;
 use std::sync::Arc;
 
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::region_of_fixed_group;
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
-use hivemind_core::storage;
 use hivemind_core::view::View;
+use hivemind_core::{region_of_fixed_group, storage};
 use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 
@@ -102,71 +101,6 @@ impl Fetched {
 }
 
 impl NodeHandle {
-    /// The content of a backup file with the current state of the cluster, or with the state in a
-    /// replica of `global` that this node has set aside. If there is a passphrase, it contains the
-    /// CA's private key, encrypted with it. It lacks the files of records whose hashes are in
-    /// `saved`. It has no removed record, so this reads all files that have one.
-    pub async fn start_backup(
-        &self,
-        passphrase: Option<String>,
-        copy: Option<String>,
-        mut saved: BTreeSet<String>,
-    ) -> Result<BackupStream, StartBackupError> {
-        let ca = self.ca_keys.as_ref().and_then(|keys| keys.current());
-        let ca_key = match passphrase {
-            Some(passphrase) => Some((
-                ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(),
-                passphrase,
-            )),
-            None => None,
-        };
-        let identity = self.identity();
-        let voter = self.status().machine.name;
-        let is_current = copy.is_none();
-        let (created, source) = match copy {
-            Some(id) => self
-                .query(move |machine| machine.backup_of_copy(&id))
-                .await?
-                .ok_or(NodeBackupError::NoSuchCopy)?,
-            None => (self.clock.now().wall, self.current_backup().await?),
-        };
-        let encoded = tokio::task::spawn_blocking(|| source.encode_with_files())
-            .await
-            .expect("encoding neither panics nor is aborted");
-        let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
-        let mut fetched = Fetched::default();
-        if is_current {
-            backup = self.add_other_regions(backup, &mut fetched).await?;
-        }
-        let Fetched {
-            mut files,
-            mut failures,
-        } = fetched;
-        failures.retain(|group, _| !backup.snapshots.contains_key(group));
-        // Other voters wait only for some minutes, so their files come first.
-        files.extend(own.into_iter().map(FileSource::Own));
-        files.retain(|file| saved.insert(file.id().to_string()));
-        let encode = move || {
-            let ca_key = ca_key
-                .map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase))
-                .transpose()?;
-            let head = BackupFile {
-                created,
-                voter,
-                trusted_cas: identity.roots().to_vec(),
-                ca_key,
-                backup,
-            }
-            .encode();
-            let mut stream = BackupStream::new(head.into(), files);
-            stream.failures = failures.into_values().flatten().collect();
-            Ok(stream)
-        };
-        tokio::task::spawn_blocking(encode)
-            .await
-            .expect("encoding neither panics nor is aborted")
-    }
-
     async fn current_backup(&self) -> Result<BackupSource, NodeBackupError> {
         // A node that is not a voter says so, also without a majority.
         self.query(|machine| machine.backup().map(drop)).await??;
@@ -209,7 +143,7 @@ impl NodeHandle {
         for (&group, region) in view.cluster_state.regions() {
             let mut hosts: Vec<NodeId> = region.voters.iter().copied().collect();
             // A new voter may still lack records.
-            hosts.sort_by_key(|voter| {
+            hosts.sort_by_cached_key(|voter| {
                 (!view.is_reachable(*voter), !region.reported.contains(voter))
             });
             // Until a restored state machine starts, a host without a vote holds it.
@@ -334,4 +268,69 @@ impl NodeHandle {
         }
         backup
     }
+}
+
+/// The content of a backup file with the current state of the cluster, or with the state in a
+/// replica of `global` that this node has set aside. If there is a passphrase, it contains the
+/// CA's private key, encrypted with it. It lacks the files of records whose hashes are in
+/// `saved`. It has no removed record, so this reads all files that have one.
+pub async fn start_backup(
+    node: &NodeHandle,
+    passphrase: Option<String>,
+    copy: Option<String>,
+    mut saved: BTreeSet<String>,
+) -> Result<BackupStream, StartBackupError> {
+    let ca = node.ca_keys.as_ref().and_then(|keys| keys.current());
+    let ca_key = match passphrase {
+        Some(passphrase) => Some((
+            ca.ok_or(NodeBackupError::NoCaKey)?.to_pem_with_key(),
+            passphrase,
+        )),
+        None => None,
+    };
+    let identity = node.identity();
+    let voter = node.status().machine.name;
+    let is_current = copy.is_none();
+    let (created, source) = match copy {
+        Some(id) => node
+            .query(move |machine| machine.backup_of_copy(&id))
+            .await?
+            .ok_or(NodeBackupError::NoSuchCopy)?,
+        None => (node.clock.now().wall, node.current_backup().await?),
+    };
+    let encoded = tokio::task::spawn_blocking(|| source.encode_with_files())
+        .await
+        .expect("encoding neither panics nor is aborted");
+    let (mut backup, own) = encoded.map_err(StartBackupError::Damaged)?;
+    let mut fetched = Fetched::default();
+    if is_current {
+        backup = node.add_other_regions(backup, &mut fetched).await?;
+    }
+    let Fetched {
+        mut files,
+        mut failures,
+    } = fetched;
+    failures.retain(|group, _| !backup.snapshots.contains_key(group));
+    // Other voters wait only for some minutes, so their files come first.
+    files.extend(own.into_iter().map(FileSource::Own));
+    files.retain(|file| saved.insert(file.id().to_string()));
+    let encode = move || {
+        let ca_key = ca_key
+            .map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase))
+            .transpose()?;
+        let head = BackupFile {
+            created,
+            voter,
+            trusted_cas: identity.roots().to_vec(),
+            ca_key,
+            backup,
+        }
+        .encode();
+        let mut stream = BackupStream::new(head.into(), files);
+        stream.failures = failures.into_values().flatten().collect();
+        Ok(stream)
+    };
+    tokio::task::spawn_blocking(encode)
+        .await
+        .expect("encoding neither panics nor is aborted")
 }

@@ -101,8 +101,8 @@ impl From<FileFormatError> for BackupFileError {
 
 impl BackupFile {
     pub(crate) fn encode(&self) -> Vec<u8> {
-let snapshots = || self.backup.snapshots.iter();
-let header = codec::encode(&Header {
+        let snapshots = || self.backup.snapshots.iter();
+        let header = codec::encode(&Header {
             created: self.created,
             voter: self.voter.clone(),
             trusted_cas: self
@@ -190,7 +190,6 @@ mod tests {
             backup: Backup { snapshots },
         }
     }
-
 
     #[test]
     fn a_download_continues_after_each_byte_and_any_damage_is_found() {

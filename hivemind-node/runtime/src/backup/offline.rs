@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::storage::File;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, is_self_signed};
@@ -47,11 +46,7 @@ pub fn sealed_ca_key(folder: &Path, passphrase: &str) -> Option<Result<SealedTex
 }
 
 /// The bytes of a backup of this cluster, with the files that it names.
-pub fn backup_stream(
-    head: &BackupFile,
-    cluster: &ClusterState,
-    files: Vec<Arc<dyn File>>,
-) -> BackupStream {
+pub fn backup_stream(head: &BackupFile, files: Vec<Arc<dyn File>>) -> BackupStream {
     let distinct: BTreeMap<_, _> = files.into_iter().map(|file| (file.id(), file)).collect();
     BackupStream::new(
         head.encode().into(),

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::{BackupTransfer, RegionBackup};
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput, RegionRecoveryError};
 use hivemind_core::storage::{File, FileError};
 use hivemind_core::view::View;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::Piece;
+use hivemind_core::{BackupTransfer, RegionBackup};
+use hivemind_records::Piece;
 use ring::rand::{SystemRandom, generate};
 use thiserror::Error;
 use tokio::task::spawn_blocking;
@@ -81,7 +81,7 @@ pub async fn start_region_backup(
         return Err(no_answer(view, &region.name, &hosts));
     }
     // A new voter may still lack records.
-    hosts.sort_by_key(|host| {
+    hosts.sort_by_cached_key(|host| {
         (
             state.has_failed(*host),
             !view.is_reachable(*host),

@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::{BackupMessage, BackupStep, BackupTransfer};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::FileError;
 use hivemind_core::view::View;
-use hivemind_records::internal::{ChunkSize, Piece};
+use hivemind_core::{BackupMessage, BackupStep, BackupTransfer};
+use hivemind_records::{ChunkSize, Piece};
 use thiserror::Error;
 use tokio::sync::broadcast;
 use tokio::time::{Instant, timeout};

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 
 use bytes::{Buf as _, Bytes};
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{
+use hivemind_core::machine::MachineInput;
+use hivemind_core::{
     BackupMessage, BackupStep, BackupTransfer, RegionBackup, SavedRegion, unconfirmed_backup,
 };
-use hivemind_core::machine::MachineInput;
-use hivemind_records::internal::Piece;
+use hivemind_records::Piece;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, timeout};
 
@@ -59,7 +59,7 @@ pub(super) async fn own_backup(
         }
         .into_backup(),
     };
-    spawn_blocking(move || backup_stream(&head, &view.cluster_state, files))
+    spawn_blocking(move || backup_stream(&head, files))
         .await
         .ok()
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use hivemind_core::ids::{Index, NodeId, NodeName};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{DecodedBackup, RestoreError};
-use hivemind_core::regions::Region;
+use hivemind_core::regions::global_group;
 use hivemind_core::settings::Settings;
 use hivemind_core::storage::{FileError, FileId, FileReader, FileWriter, Files};
 use hivemind_core::time::Timestamp;
@@ -132,7 +132,7 @@ impl<R: Fn(&mut [u8], u64) -> io::Result<()>> RestoredVoter<R> {
             voter,
             statement.0.clone(),
             new_ca,
-            &[Region::global()],
+            &[global_group()],
             now,
             &*keys,
         )?;

@@ -160,7 +160,7 @@ impl BackupScanner {
                 .map(|content| content - FILE_PREFIX_BYTES as u64..content + id.bytes)
         };
         let mut ranges: Vec<_> = head.backup.files().iter().filter_map(range).collect();
-        ranges.sort_by_key(|range| range.start);
+        ranges.sort_by_cached_key(|range| range.start);
         ranges
     }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use hivemind_core::storage::{File, FileError, FileWriter, Files};
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::Piece;
+use hivemind_records::Piece;
 use tokio::time::Instant;
 
 struct Upload {

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use hivemind_core::ids::PublicKey;
-use hivemind_core::internal::overdue_leaders;
 use hivemind_core::machine::{Machine, MachineInput};
+use hivemind_core::overdue_leaders;
 use hivemind_transport::is_port_closed;
 use tokio::task::JoinSet;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hivemind_base::supervisor::Backoff;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
-use hivemind_storage::internal::LogScrubber;
+use hivemind_storage::LogScrubber;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::Instant;
 

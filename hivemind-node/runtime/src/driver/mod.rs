@@ -27,9 +27,6 @@ use bytes::Bytes;
 use hivemind_base::supervisor::{TaskTracker, catch_panic, panic_text};
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::{NodeName, PublicKey, SectionKind};
-use hivemind_core::internal::{
-    Source, SourceState, is_ready_to_stop, requested_scrubs, unsaved_state_machines,
-};
 use hivemind_core::machine::{
     Effect, HaltReason, InputAnswer, Machine, MachineInput, StartError, Startup,
 };
@@ -37,6 +34,9 @@ use hivemind_core::role::AnyDesiredState;
 use hivemind_core::storage::Files;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::{
+    Source, SourceState, is_ready_to_stop, requested_scrubs, unsaved_state_machines,
+};
 use thiserror::Error;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
@@ -52,8 +52,7 @@ use alarm::Alarm;
 pub(crate) use clock::Clock;
 use disk_writer::{DiskThreadPanic, DiskWriter};
 use hivemind_sections::{RemoteServices, used_part};
-use hivemind_storage::Storage;
-use hivemind_storage::internal::DiskBudget;
+use hivemind_storage::{DiskBudget, Storage};
 use hivemind_transport::{Inbox, SendOutcome, Transport, TransportEvent};
 use leader_probes::LeaderProbes;
 use log_checker::LogChecker;
@@ -147,11 +146,7 @@ impl Driver {
     /// Call this on each node, because a node ashore needs the same rule as the ships that follow
     /// it.
     pub(crate) fn set_remote_services(&mut self, services: &RemoteServices) {
-        hivemind_core::internal::set_used_parts(
-            &mut self.machine,
-            used_part,
-            services.labels().cloned(),
-        );
+        hivemind_core::set_used_parts(&mut self.machine, used_part, services.labels().cloned());
     }
 
     pub(crate) fn status(&self) -> DriverStatus {
@@ -213,7 +208,7 @@ impl Driver {
     }
 
     pub(crate) fn disk_budget(&self) -> DiskBudget {
-        hivemind_storage::internal::disk_budget(&self.storage)
+        self.storage.disk_budget()
     }
 
     /// Spawns the driver's task.

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use hivemind_core::BackupMessage;
 use hivemind_core::context::Report;
 use hivemind_core::ids::{Index, Position};
-use hivemind_core::internal::BackupMessage;
 use hivemind_core::machine::{HaltReason, Machine, Status};
 use hivemind_core::role::{AnyDesiredState, RoleSpec, RoleStatus};
 use hivemind_core::runs::OutputRequest;
@@ -30,6 +30,7 @@ pub struct AppliedEvent {
     /// The position of the cluster state after the event.
     pub position: Position,
     /// The event as it is encoded in the log.
+    #[doc(hidden)]
     pub logged: LogEvent,
     /// The decoded event.
     pub event: Arc<Event>,

@@ -5,12 +5,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use hivemind_core::ProblemList;
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
 use hivemind_core::machine::{
     InputAnswer, Machine, MachineInput, PublishError, RecoveryError, Reply,
 };
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::problem::MemberProblem;
 use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
 use hivemind_core::wire::command::{Outcome, VoterOverride};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -82,7 +82,7 @@ pub(crate) enum Request {
     },
     /// The problems of the cluster, and whether a voter responded.
     ListProblems {
-        response: oneshot::Sender<(Vec<MemberProblem>, bool)>,
+        response: oneshot::Sender<ProblemList>,
     },
     AskAboutRuns {
         question: RunQuestion,
@@ -190,7 +190,7 @@ enum ResponseSender {
     QueryGroup(oneshot::Sender<Option<Bytes>>),
     ConfirmAtVoters(oneshot::Sender<Vec<NodeId>>),
     Recover(oneshot::Sender<Result<(), RecoveryError>>),
-    ListProblems(oneshot::Sender<(Vec<MemberProblem>, bool)>),
+    ListProblems(oneshot::Sender<ProblemList>),
     Runs(oneshot::Sender<RunResponse>),
 }
 
@@ -405,14 +405,8 @@ impl PendingRequests {
             (ResponseSender::Recover(response), Reply::Recovered(result)) => {
                 let _ = response.send(result);
             }
-            (
-                ResponseSender::ListProblems(response),
-                Reply::Problems {
-                    problems,
-                    is_complete,
-                },
-            ) => {
-                drop(response.send((problems, is_complete)));
+            (ResponseSender::ListProblems(response), Reply::Problems(list)) => {
+                drop(response.send(list))
             }
             (ResponseSender::Runs(response), Reply::Runs(answer)) => drop(response.send(answer)),
             (sender, reply) => {

@@ -1,7 +1,7 @@
 //! Adds their [history](RouteHistory) to the HTTP routes that this node publishes, from host files
 //! or from an application.
 
-use hivemind_core::internal::common_time;
+use hivemind_core::common_time;
 use hivemind_core::machine::Machine;
 use hivemind_core::time::Now;
 use hivemind_core::wire::codec::SECTION_LIMIT;

@@ -9,8 +9,7 @@ use std::time::Duration;
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Task, Workers};
 use hivemind_core::storage::RaftSnapshot;
-use hivemind_storage::GroupLogs;
-use hivemind_storage::internal::SnapshotWriter;
+use hivemind_storage::{GroupLogs, SnapshotWriter};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 

@@ -161,7 +161,7 @@ impl CaKeySync {
         };
         if let Outcome::Committed { .. } = self
             .handle
-            .propose_operation(ControlOperation::ReportCaKey {
+            .propose(ControlOperation::ReportCaKey {
                 node,
                 authority: ca,
             })

@@ -22,11 +22,11 @@ use hivemind_base::supervisor::Backoff;
 use hivemind_core::cluster_state::TrustedCas;
 use hivemind_core::context::Report;
 use hivemind_core::ids::{NodeName, PublicKey};
-use hivemind_core::internal::{ProblemSubject, Symptom};
 use hivemind_core::machine::Phase;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::view::View;
+use hivemind_core::{ProblemSubject, Symptom};
 use hivemind_pki::{
     CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity,
     has_authority_key_id,
@@ -37,7 +37,7 @@ use tokio::time::Instant;
 
 use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::{certificate_addresses, missing_addresses};
-use super::distrust::{self,  distrusted_server};
+use super::distrust::{self, distrusted_server};
 use super::trusted_roots::{ca_certificate, is_issued_by, updated_roots};
 use super::{renew_certificate, save_certificate};
 use crate::NodeHandle;
@@ -270,7 +270,7 @@ impl CertificateRenewal {
         let mut awaits_link = false;
         let mut missed_rotation = MissedRotationDetector::default();
         let mut paused_until = started;
-        
+
         // A certificate of an older version is replaced early, but only once: the issuer may have
         // been downgraded to that version.
         let mut may_upgrade = true;
@@ -504,9 +504,9 @@ impl CertificateRenewal {
             return false;
         }
         self.ca_keys.current().is_some() || self.has_quorum()
-}
+    }
 
-/// Returns a random delay before an early renewal, so that the members do not all send requests
+    /// Returns a random delay before an early renewal, so that the members do not all send requests
     /// at once. Voters with the CA key do not wait.
     fn renewal_delay(&mut self, view: &View) -> Duration {
         let has_ca_key = self.ca_keys.current().is_some();

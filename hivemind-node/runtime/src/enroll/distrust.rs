@@ -45,4 +45,3 @@ pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
     };
     client.tell(address, request).await;
 }
-

@@ -115,11 +115,7 @@ impl Issuer<'_> {
             return EnrollmentResponse::Refused(Refusal::BadProof);
         }
         let name = enrollment.name.clone();
-        match self
-            .handle
-            .propose_operation(ControlOperation::Enroll(signed))
-            .await
-        {
+        match self.handle.propose(ControlOperation::Enroll(signed)).await {
             // The node advertises its addresses when it joins. Its next certificate contains them.
             Outcome::Committed { .. } => self.issue(ca, &request_key, &name, &[]),
             // This node just lost its vote, or there is no leader.

@@ -36,9 +36,7 @@ pub use crate::rpc::enroll_error::EnrollError;
 pub use crate::rpc::member_checks::{ask_members, check_reachable, own_addresses};
 pub use crate::rpc::protocol::ClusterStatus;
 use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
-pub use crate::rpc::region_copies::{
-    ask_for_copies,  likely_hosts_of_copies,
-};
+pub use crate::rpc::region_copies::{ask_for_copies, likely_hosts_of_copies};
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
 pub(crate) use certificate_file::{

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_api::model::SetAsideEvent;
-use hivemind_client::later::QueuedEvent;
+use hivemind_client::internal::QueuedEvent;
 use hivemind_core::keys::hash;
 use hivemind_core::regions::StreamName;
 use hivemind_core::wire::access::{CredentialId, PresentedSecret};

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::internal::{Operation, Requests as _, requests, wire};
-use hivemind_client::later::QueueLength;
+use hivemind_client::internal::{Operation, QueueLength, Requests as _, requests, wire};
 use hivemind_client::{ClientError, Consistency};
 use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};

@@ -21,9 +21,8 @@ use std::{fs, io};
 
 use hivemind_api::model::SetAsideEvent;
 use hivemind_base::supervisor::TaskTracker;
-use hivemind_client::internal::Refusal;
-use hivemind_client::later::{QueueLength, QueuedBatch, QueuedEvent};
-use hivemind_client::{ClientError, NodeSide as _, RegionClient};
+use hivemind_client::internal::{NodeSide as _, QueueLength, QueuedBatch, QueuedEvent};
+use hivemind_client::{ClientError, Refusal, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::keys::hash;
 use hivemind_core::problem::ProblemKind;

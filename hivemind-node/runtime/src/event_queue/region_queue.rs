@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_client::ClientError;
-use hivemind_client::later::QueueLength;
+use hivemind_client::internal::QueueLength;
 use hivemind_core::problem::ProblemKind;
-use hivemind_storage::internal::DiskBudget;
+use hivemind_storage::DiskBudget;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 

@@ -13,11 +13,10 @@ use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
 use hivemind_client::internal::{
-    ChunkSize, Piece, Refusal, Reply, Request as _, Requests as _, count_within, requests,
+    ChunkSize, Piece, QueuedBatch, Reply, Request as _, Requests as _, count_within, requests,
     transfer_chunk, wire,
 };
-use hivemind_client::later::QueuedBatch;
-use hivemind_client::{ClientError, Consistency};
+use hivemind_client::{ClientError, Consistency, Refusal};
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::NodeName;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
@@ -206,18 +205,25 @@ impl Sender {
     }
 
     /// Asks the region for the first of `ids` that it has.
-    async fn first_written(
-        &self, ids: &Range<u128>,
-    ) -> Result<Option<Range<u128>>, ClientError> {
+    async fn first_written(&self, ids: &Range<u128>) -> Result<Option<Range<u128>>, ClientError> {
         let query = requests::WrittenQueueIds {
             host: self.host.clone(),
             ids: ids.clone(),
         };
         let region = self.node.region(&self.queue.region);
         region.read(query, Consistency::Latest).await
-}
+    }
 
-fn chunk_bytes(&self) -> u64 {
+    /// Asks the region how many consecutive ids it has, starting at this event's id.
+    async fn count_written_from(&self, entry: &Entry) -> Result<usize, ClientError> {
+        let question = GroupRequest {
+            body: encode(self.empty_batch(entry)).into(),
+            credential: None,
+        };
+        arrived(propose(&self.node, &self.queue, question).await?).await
+    }
+
+    fn chunk_bytes(&self) -> u64 {
         self.size.bytes().min(max_chunk_size(&self.node))
     }
 
@@ -226,9 +232,9 @@ fn chunk_bytes(&self) -> u64 {
         let is_large =
             entry.event.body.len() > SMALL_COMMAND_BYTES.max(self.chunk_bytes() as usize);
         has_begun || is_large
-}
+    }
 
-/// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
+    /// Sends chunks of an event, until a reply has an unexpected length. Returns 1 if the region
     /// has the whole event, and else 0.
     async fn write_chunks(&mut self, entry: &Entry) -> Result<usize, ClientError> {
         let start = self
@@ -480,9 +486,9 @@ async fn reply_to(
 #[cfg(test)]
 mod tests {
     use hivemind_client::ReadStart;
-    use hivemind_client::later::{QueueLength, QueuedEvent};
-    use hivemind_core::regions::{ StreamName, Subject, SubjectFilter};
-    
+    use hivemind_client::internal::{QueueLength, QueuedEvent};
+    use hivemind_core::regions::{StreamName, Subject, SubjectFilter};
+
     use hivemind_core::time::Timestamp;
 
     use super::super::EventQueue;
@@ -550,7 +556,6 @@ mod tests {
         check_revert(Revert::WithRestart).await;
     }
 
-
     #[tokio::test]
     async fn an_old_copy_of_the_queue_repeats_no_event_after_many_later_ones() {
         let cluster = TestClusterOptions::new(1).start().await.unwrap();
@@ -589,12 +594,11 @@ mod tests {
     enum Revert {
         Plain,
         WithRestart,
-        
     }
 
     async fn check_revert(revert: Revert) {
         let cluster = TestClusterOptions::new(1).start().await.unwrap();
-let node = cluster.node("node1").unwrap();
+        let node = cluster.node("node1").unwrap();
         create_stream(node).await;
         let folder = tempfile::tempdir().unwrap();
         let mut sender = sender_in(folder.path(), node);
@@ -602,20 +606,20 @@ let node = cluster.node("node1").unwrap();
         add(&sender, "before").await;
 
         // Between the snapshot and the revert, the host delivers this event and a later one.
-        // The region refuses those between them. 
+        // The region refuses those between them.
         let gap: &[&str] = &["refused id"];
         let before = queue.run(|store| store.oldest(1)).await.unwrap().remove(0);
         let mut forgotten = before.clone();
         forgotten.id += 1 + gap.len() as u128;
         forgotten.event.body = "forgotten".into();
         // A new region needs a moment to begin its rules.
-let written = loop {
-match sender.write(std::slice::from_ref(&before)).await {
-Err(ClientError::Unsupported) => sleep(Duration::from_millis(10)).await,
-written => break written,
-}
-};
-assert_eq!(written, Ok(1));
+        let written = loop {
+            match sender.write(std::slice::from_ref(&before)).await {
+                Err(ClientError::Unsupported) => sleep(Duration::from_millis(10)).await,
+                written => break written,
+            }
+        };
+        assert_eq!(written, Ok(1));
         assert_eq!(sender.write(&[forgotten]).await, Ok(1));
 
         for text in gap {

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
-use hivemind_client::later::{QueueLength, QueuedEvent};
+use hivemind_client::internal::{QueueLength, QueuedEvent};
 use hivemind_core::regions::StreamName;
 use hivemind_core::wire::access::CredentialId;
-use hivemind_storage::internal::{DiskBudget, DiskUse};
+use hivemind_storage::{DiskBudget, DiskUse};
 use hivemind_types::bounded_map::BoundedMap;
 
 use super::entry::{Caller, Entry, RequestProgress, SetAside};

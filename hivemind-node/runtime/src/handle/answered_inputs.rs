@@ -1,8 +1,8 @@
 //! The inputs that the state machine responds to at once. Each method fails with
 //! [`ReadError::Stopped`] if the node has stopped.
 
+use hivemind_core::CopyChoice;
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::CopyChoice;
 use hivemind_core::machine::{
     HostCopies, InputAnswer, MachineInput, RegionRecoveryError, SurveyId, SurveyResult,
 };

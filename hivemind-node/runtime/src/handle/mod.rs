@@ -14,15 +14,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_base::supervisor::{Supervisor, TaskOwner};
-use hivemind_client::{NodeSide as _, RegionClient};
+use hivemind_client::RegionClient;
+use hivemind_client::internal::NodeSide as _;
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
-use hivemind_core::internal::{ProblemList, Symptom, last_problem_list};
 use hivemind_core::machine::{Machine, MachineInput};
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::problem::{MemberProblem, ProblemKind};
-use hivemind_core::regions;
+use hivemind_core::problem::ProblemKind;
 use hivemind_core::role::{Metric, MetricsReader};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
@@ -32,6 +31,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::run_order::{QuestionError, RunQuestion, RunResponse};
 use hivemind_core::wire::timing::Timing;
+use hivemind_core::{ProblemList, Symptom, regions};
 use hivemind_pki::{NodeIdentity, Validity};
 use hivemind_sections::IntoSections;
 use hivemind_transport::LinkBytes;
@@ -41,7 +41,6 @@ use tokio::time::Instant;
 pub use error::{NodePublishError, ReadError};
 pub use region_access::until_offline;
 
-use crate::{DiskBudget, NodeHandle};
 use crate::commands::Commands;
 use crate::driver::{
     AppliedEvent, DriverStatus, MachineQuery, NodeStatus, Request, RoleReport, StopReason,
@@ -49,13 +48,14 @@ use crate::driver::{
 use crate::feed::Feed;
 use crate::measurements::Measurements;
 use crate::table_copies::CopyStatus;
+use crate::{DiskBudget, NodeHandle};
 
 /// A node's replica of a region.
 pub struct RegionCopy {
     /// The name of the region.
     pub name: String,
     /// The data. It shares memory with the node's replica.
-    pub data: regions::Region,
+    pub data: regions::RegionState,
     /// Above this size, the region refuses new records.
     pub max_bytes: u64,
     /// The number of voters.
@@ -212,40 +212,33 @@ impl NodeHandle {
     }
 
     /// The budget that each writer to the data directory must ask.
-pub fn disk_budget(&self) -> DiskBudget {
-self.disk_budget.clone()
-}
+    pub fn disk_budget(&self) -> DiskBudget {
+        self.disk_budget.clone()
+    }
 
-/// The data directory. `None` if the node keeps everything in memory.
-pub fn data_folder(&self) -> Option<PathBuf> {
-self.disk_budget.folder()
-}
+    /// The data directory. `None` if the node keeps everything in memory.
+    pub fn data_folder(&self) -> Option<PathBuf> {
+        self.disk_budget.folder()
+    }
 
-/// Lets the roles compute their desired states again, after a change of their settings.
-pub async fn update_roles(&self) {
-self.send_input(MachineInput::RoleSettingsChanged).await;
-}
+    /// Lets the roles compute their desired states again, after a change of their settings.
+    pub async fn update_roles(&self) {
+        self.send_input(MachineInput::RoleSettingsChanged).await;
+    }
 
-/// Time since the start of the node.
+    /// Time since the start of the node.
     pub fn uptime(&self) -> Duration {
         self.clock.now().time.since_origin()
     }
 
-    /// The lasting problems of the whole cluster, and whether these are all. Otherwise no voter
-    /// that knows them all responded. `None` if the node has stopped.
-    pub async fn problems(&self) -> Option<(Vec<MemberProblem>, bool)> {
+    /// The lasting problems of the whole cluster, with their causes. `None` if the node has stopped.
+    pub async fn problem_list(&self) -> Option<ProblemList> {
         let (response, received) = oneshot::channel();
         self.requests
             .send(Request::ListProblems { response })
             .await
             .ok()?;
         received.await.ok()
-    }
-
-    /// Like [`NodeHandle::problems`], with ids, notices and causes.
-    pub async fn problem_list(&self) -> Option<ProblemList> {
-        self.problems().await?;
-        self.query(last_problem_list).await.ok()
     }
 
     /// Replaces the problems from one source.
@@ -295,7 +288,7 @@ self.send_input(MachineInput::RoleSettingsChanged).await;
         group: GroupId,
     ) -> Option<(Bytes, Vec<Arc<dyn hivemind_core::storage::File>>)> {
         let source = match self
-            .query(move |machine| hivemind_core::internal::held_backup(machine, group))
+            .query(move |machine| hivemind_core::held_backup(machine, group))
             .await
             .ok()?
         {
@@ -391,14 +384,9 @@ self.send_input(MachineInput::RoleSettingsChanged).await;
         self.commands.borrow().labels.clone()
     }
 
-    /// [`NodeHandle::propose_operation`] for a [`ControlOperation`].
-    pub async fn propose(&self, command: ControlOperation) -> Outcome {
-        self.propose_operation(command.into()).await
-    }
-
     /// Proposes an operation to the control plane, through another voter if one does not respond.
     /// It is applied at most once.
-    pub async fn propose_operation(&self, operation: ControlOperation) -> Outcome {
+    pub async fn propose(&self, operation: ControlOperation) -> Outcome {
         let (response, received) = oneshot::channel();
         if self
             .requests
@@ -502,7 +490,7 @@ self.send_input(MachineInput::RoleSettingsChanged).await;
             let max_bytes = machine.settings().regions.max_bytes;
             let copy = |status: GroupStatus| {
                 let data = machine
-                    .group_data::<regions::Region>(status.group)
+                    .group_data::<regions::RegionState>(status.group)
                     .cloned()?;
                 Some(RegionCopy {
                     name: status.name,
@@ -545,8 +533,7 @@ self.send_input(MachineInput::RoleSettingsChanged).await;
     /// Sets these times for the whole cluster. Only voters may, and the times must pass
     /// [`Timing::check`].
     pub async fn set_timing(&self, timing: Timing) -> Outcome {
-        self.propose_operation(ControlOperation::SetTiming { timing })
-            .await
+        self.propose(ControlOperation::SetTiming { timing }).await
     }
 
     /// A number that changes when this machine reboots. `None` if the system does not show its boot

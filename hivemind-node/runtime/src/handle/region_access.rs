@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_client::internal::{
-    DatedReply, Link, Operation, OperationRetry, Query, QueryRetry, Refusal, Reply,
-    wire,
+    ApiNode, BoxFuture, DatedReply, Link, NodeAccess, NodeSide as _, Operation, OperationRetry,
+    Query, QueryRetry, Reply, Retry, wire,
 };
-use hivemind_client::{ApiNode, NodeAccess, BoxFuture, ClientError, Consistency, NodeSide as _, RegionClient, Retry};
+use hivemind_client::{ClientError, Consistency, Refusal, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::message::{GroupOutcome, GroupRequest};
 use hivemind_core::regions::{NewRecord, ReadStart, Revision, StreamName};
@@ -17,7 +17,7 @@ use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::feature::V0_2_0;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{Rules, reads_in_chunks, refuse_private_log};
+use hivemind_records::{Rules, reads_in_chunks, refuse_private_log};
 use tokio::time::{Instant, sleep};
 
 use crate::NodeHandle;
@@ -165,15 +165,15 @@ fn request(client: &RegionClient, body: impl Into<Bytes>) -> GroupRequest {
 /// Keeps a request from voters of version 0.1.5, which would take it for a violation of the
 /// protocol.
 fn require_rules(node: &NodeHandle, rules: Rules) -> Result<(), ClientError> {
-if rules < Rules::Jobs {
-return Ok(());
-}
-let view = node.view().ok_or(ClientError::Unavailable)?;
-if view.cluster_state.has_feature(V0_2_0) {
-Ok(())
-} else {
-Err(ClientError::Unsupported)
-}
+    if rules < Rules::Jobs {
+        return Ok(());
+    }
+    let view = node.view().ok_or(ClientError::Unavailable)?;
+    if view.cluster_state.has_feature(V0_2_0) {
+        Ok(())
+    } else {
+        Err(ClientError::Unsupported)
+    }
 }
 
 /// Returns the encoded result. Every operation of every route passes here, so none can forget its
@@ -189,7 +189,7 @@ async fn propose(
             .check_anonymous(client.region())
             .map_err(Refusal::from)?;
     }
-require_rules(node, operation.rules())?;
+    require_rules(node, operation.rules())?;
 
     let retry = if operation.retry() == OperationRetry::Idempotent {
         None
@@ -408,7 +408,7 @@ async fn ask_voters(
     consistency: Consistency,
 ) -> Result<Reply, ClientError> {
     require_rules(node, query.rules())?;
-let is_linearizable = consistency == Consistency::Latest;
+    let is_linearizable = consistency == Consistency::Latest;
     let answer = node
         .query_group(
             group_of(node, client.region())?,

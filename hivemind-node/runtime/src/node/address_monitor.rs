@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use hivemind_base::net::{is_local_address, is_private};
 use hivemind_core::ids::{NodeId, PublicKey};
-use hivemind_core::internal::{ProblemSubject, Symptom};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::view::View;
+use hivemind_core::{ProblemSubject, Symptom};
 use hivemind_transport::has_listener;
 use tokio::time::sleep;
 

@@ -79,7 +79,7 @@ impl NodeHandle {
         };
         let command = announce_command(&current, &next)?;
         let fingerprint = next.fingerprint();
-        match self.propose_operation(command).await {
+        match self.propose(command).await {
             Outcome::Committed { position } => Ok((fingerprint, position)),
             Outcome::Refused(refusal) => Err(refusal.into()),
             Outcome::OutcomeUnknown => Err(CaRotationError::OutcomeUnknown),
@@ -115,8 +115,7 @@ impl NodeHandle {
     /// control plane refuses this before [`CA_OVERLAP`](hivemind_core::wire::command::CA_OVERLAP)
     /// has passed, unless `early` is set.
     pub async fn retire_former_ca(&self, early: bool) -> Outcome {
-        self.propose_operation(ControlOperation::RetireCa { early })
-            .await
+        self.propose(ControlOperation::RetireCa { early }).await
     }
 }
 

@@ -7,8 +7,7 @@ use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::storage::{DISK_RESERVE, Files as _};
-use hivemind_storage::internal::{Space, keep_start_reserve};
-use hivemind_storage::{RecordFiles, damaged_files_problem};
+use hivemind_storage::{RecordFiles, Space, damaged_files_problem, keep_start_reserve};
 use tokio::time::sleep;
 
 use crate::NodeHandle;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
-use hivemind_client::internal::{Requests as _, requests};
-use hivemind_client::{Consistency, KeyClient};
+use hivemind_client::Consistency;
+use hivemind_client::internal::{KeyClient, Requests as _, requests};
 use hivemind_core::view::View;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;

@@ -184,7 +184,7 @@ impl NodeHandle {
         }
         match timeout(
             TRANSFER_TIMEOUT,
-            self.propose_operation(ControlOperation::TransferLeadership { target: None }),
+            self.propose(ControlOperation::TransferLeadership { target: None }),
         )
         .await
         {
@@ -211,7 +211,7 @@ impl NodeHandle {
         if status.stopped.is_some() || status.machine.phase != Phase::Member {
             return Err(MembershipError::NotAMember);
         }
-        match self.propose_operation(command(status.machine.node)).await {
+        match self.propose(command(status.machine.node)).await {
             Outcome::Committed { .. } => Ok(()),
             Outcome::Refused(refusal) => Err(refusal.into()),
             Outcome::OutcomeUnknown => Err(MembershipError::OutcomeUnknown),

@@ -33,7 +33,7 @@ pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodeStartError, ServeError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
 pub use tokens_and_credentials::{
-    CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError,
+    CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError, issue_credential_by,
 };
 
 use crate::NodeHandle;
@@ -119,17 +119,6 @@ impl Node {
         self.transport.public()
     }
 
-    /// The member that the node was at the end of its last run. Its first view may be newer.
-pub fn stored_member(&self) -> Option<&MemberInfo> {
-self.stored_member.as_ref()
-}
-
-/// Drops traffic with chosen peers, for tests.
-    #[doc(hidden)]
-    pub fn filter(&self) -> &PartitionFilter {
-        self.transport.filter()
-    }
-
     /// Stops gracefully: writes queued data, closes connections, and waits up to 5 seconds for each
     /// `Apply` that is running. The node stays a member until the others notice that it is gone:
     /// see [`stop_for`](Self::stop_for) and [`leave`](NodeHandle::leave). Returns why the node
@@ -161,5 +150,19 @@ impl Deref for Node {
 
     fn deref(&self) -> &NodeHandle {
         &self.handle
+    }
+}
+
+/// What the daemon and tests need.
+#[doc(hidden)]
+impl Node {
+    /// The member that the node was at the end of its last run. Its first view may be newer.
+    pub fn stored_member(&self) -> Option<&MemberInfo> {
+        self.stored_member.as_ref()
+    }
+
+    /// Drops traffic with chosen peers, for tests.
+    pub fn filter(&self) -> &PartitionFilter {
+        self.transport.filter()
     }
 }

@@ -70,7 +70,7 @@ async fn propose_until_applied(node: &NodeHandle, reboot: Reboot) {
         .await
     {
         match node
-            .propose_operation(ControlOperation::ReportReboot {
+            .propose(ControlOperation::ReportReboot {
                 node: status.machine.node,
                 reboot,
             })

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::{NodeName, SectionKind};
-use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::rng::Rng;
 use hivemind_core::role::{
     AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext,
 };
+use hivemind_core::{Source, SourceState};
 use hivemind_pki::NodeIdentity;
 use hivemind_sections::catalog::ChangeRequest;
 use hivemind_sections::{RemoteServices, ServiceRegistry};

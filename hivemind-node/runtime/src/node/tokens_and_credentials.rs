@@ -10,7 +10,7 @@ use hivemind_core::keys::hash;
 use hivemind_core::wire::access::{
     Credential, CredentialId, Label, NodePermissions, Right, RolePermissions,
 };
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::RoleSpec;
@@ -309,7 +309,7 @@ impl NodeHandle {
     }
 
     /// Creates a credential with an optional TTL. With `adopted`, it has this secret instead of a
-    /// new one. 
+    /// new one.
     ///
     /// # Errors
     /// [`SecretCreationError`]. It is refused if another credential has the secret.
@@ -390,23 +390,7 @@ impl NodeHandle {
                 is_for_monitoring: true,
             }
         };
-        self.issue_credential_by(None, issue).await
-    }
-
-    /// Creates a credential by the operation that `issue` returns for its id and the hash of its
-    /// secret.
-    ///
-    /// # Errors
-    /// [`SecretCreationError`].
-    pub async fn issue_credential_by(
-        &self,
-        adopted: Option<&str>,
-        issue: impl FnOnce(CredentialId, Digest256) -> ControlOperation,
-    ) -> Result<NewCredential, SecretCreationError> {
-        let created = NewCredential::generate(adopted)?;
-        self.propose_creation(issue(created.id, created.hash()))
-            .await?;
-        Ok(created)
+        issue_credential_by(self, None, issue).await
     }
 
     /// Gives a credential a new secret. See [`ControlOperation::RotateCredential`].
@@ -454,7 +438,7 @@ impl NodeHandle {
     }
 
     async fn propose_creation(&self, command: ControlOperation) -> Result<(), SecretCreationError> {
-        match self.propose_operation(command).await {
+        match self.propose(command).await {
             Outcome::Committed { position } => {
                 self.wait_until_visible(position).await;
                 Ok(())
@@ -464,4 +448,20 @@ impl NodeHandle {
             }
         }
     }
+}
+
+/// Creates a credential by the operation that `issue` returns for its id and the hash of its
+/// secret.
+///
+/// # Errors
+/// [`SecretCreationError`].
+pub async fn issue_credential_by(
+    node: &NodeHandle,
+    adopted: Option<&str>,
+    issue: impl FnOnce(CredentialId, Digest256) -> ControlOperation,
+) -> Result<NewCredential, SecretCreationError> {
+    let created = NewCredential::generate(adopted)?;
+    node.propose_creation(issue(created.id, created.hash()))
+        .await?;
+    Ok(created)
 }

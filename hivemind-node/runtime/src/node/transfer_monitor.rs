@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
-use hivemind_core::internal::{ProblemSubject, Symptom};
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::{ProblemSubject, Symptom};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 

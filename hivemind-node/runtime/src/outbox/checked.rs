@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use data_encoding::BASE64;
 use hivemind_base::atomic_file;
 use hivemind_core::wire::codec;
-use hivemind_storage::internal::DiskBudget;
+use hivemind_storage::DiskBudget;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

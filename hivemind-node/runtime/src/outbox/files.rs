@@ -8,7 +8,7 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
-use hivemind_storage::internal::{DiskBudget, DiskUse};
+use hivemind_storage::{DiskBudget, DiskUse};
 
 /// The size at which [`Outbox::add`] refuses events.
 const MAX_BYTES: u64 = 256 << 20;

@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::registry::{Entry, EntryPath, TABLE};
-use hivemind_client::internal::Refused as _;
-use hivemind_client::{ClientError, Consistency, KeyPages, NodeSide as _, RecordSelection};
+use hivemind_client::internal::{KeyPages, NodeSide as _, RecordSelection, Requests as _};
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{NewRecord, StreamName, SubjectFilter};
@@ -68,7 +68,7 @@ async fn search(node: &NodeHandle) -> Result<(), ClientError> {
     ));
     while !pages.is_complete() {
         let page = match region
-            .records(&pages.query(PAGE), Consistency::Latest)
+            .page(&pages.next_query(PAGE), Consistency::Latest)
             .await
         {
             Err(error) if error.is_missing_stream() => return Ok(()),

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use hivemind_client::internal::{Query, Requests as _};
-use hivemind_client::{ClientError, Consistency, NodeSide as _};
+use hivemind_client::internal::{NodeSide as _, Query, Requests as _};
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{ReadStart, StreamName};
 use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;

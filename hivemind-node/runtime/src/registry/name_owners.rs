@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use hivemind_client::later::ANONYMOUS;
+use hivemind_client::internal::ANONYMOUS;
 use hivemind_core::ids::NodeId;
 use hivemind_core::regions::Subject;
 use hivemind_core::view::View;

@@ -2,8 +2,8 @@
 //! of the registry.
 
 use hivemind_api::registry::{EntryPath, TABLE};
-use hivemind_client::internal::{Query, Refused as _, Requests as _};
-use hivemind_client::{ClientError, Consistency, NodeSide as _};
+use hivemind_client::internal::{NodeSide as _, Query, Requests as _};
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;

@@ -543,7 +543,7 @@ pub(crate) fn voter_addresses(view: &View) -> Vec<SocketAddr> {
         .voters()
         .filter(|node| *node != view.node)
         .collect();
-    others.sort_by_key(|node| Some(*node) != view.home_voter_of(view.node));
+    others.sort_by_cached_key(|node| Some(*node) != view.home_voter_of(view.node));
     others
         .into_iter()
         .filter_map(|node| view.member(node)?.addresses.first().copied())

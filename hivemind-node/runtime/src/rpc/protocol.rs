@@ -27,10 +27,9 @@ pub(crate) const MAX_CERTIFICATES: usize = 2;
 pub(crate) const MAX_VOTERS: usize = 16;
 /// A voter that a backup has restored has a replica of each region.
 const MAX_RESPONSE_LENGTH: usize = 64 << 10;
-/// The maximum number of replicas of regions in a response to [`EnrollmentRequest::RegionCopies`].
-pub(crate) const MAX_COPIES: usize = 64;
-/// The same with details.
-pub(crate) const MAX_DETAILED_COPIES: usize = 400;
+/// The maximum number of replicas of regions in a response to
+/// [`EnrollmentRequest::DetailedCopies`].
+pub(crate) const MAX_COPIES: usize = 400;
 /// The maximum time to transfer the snapshot of a region, or a chunk of one of its files.
 pub(crate) const BACKUP_TIMEOUT: Duration = Duration::from_mins(5);
 
@@ -64,24 +63,23 @@ pub(crate) enum EnrollmentRequest {
     /// Send the data of a region, for a backup. Only for voters of the cluster. The response is the
     /// encoded data, not an [`EnrollmentResponse`].
     RegionBackup(GroupId),
-    /// Say how new this node's replica of one Raft group of a region is. The first release asks
-    /// this before recovering the region.
+    /// Not in use. This and the next variant keep their numbers.
     RegionCopy {
         group: GroupId,
-        /// The generation that the client follows.
         generation: u16,
     },
-    /// List this node's replicas of regions. Nodes of the first release close the connection.
     RegionCopies {
-        /// The regions that the client knows. A client that is not a member does not learn other
-        /// names.
         known: Vec<RegionName>,
     },
     /// Use this stream, and the further ones of the connection, as tunnels. Only for members. The
     /// client does not end the stream.
     Tunnel,
-    /// Like `RegionCopies`, with the details of each replica.
-    DetailedCopies { known: Vec<RegionName> },
+    /// List this node's replicas of regions.
+    DetailedCopies {
+        /// The regions that the client knows. A client that is not a member does not learn other
+        /// names.
+        known: Vec<RegionName>,
+    },
     /// Send a chunk of the file of a run. Only for its targets. It has a response of its own.
     RunFile(PieceRequest),
     /// Note that the host with this key does not trust the CA of the server.
@@ -126,11 +124,11 @@ pub struct ClusterStatus {
     pub trusted_cas: Vec<Digest256>,
 }
 
-/// What a member says about its replica of a region.
+/// The response to [`EnrollmentRequest::RegionCopy`], which is not in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum CopyAnswer {
     NoCopy,
-    /// It has a replica, but does not know the client as a member of its generation.
+
     Withheld,
     Copy(RegionCopy),
 }
@@ -162,13 +160,13 @@ pub(crate) enum EnrollmentResponse {
     /// Empty if the client is not a member.
     OwnAddresses(Vec<SocketAddr>),
     RegionCopy(CopyAnswer),
-    /// With at most [`MAX_COPIES`] replicas.
+
     RegionCopies(HostCopies),
     /// The details are in the order of the replicas.
     DetailedCopies(HostCopies, Vec<CopyDetails>),
 }
 
-/// The fields of a [`CopyInfo`] that its released encoding lacks.
+/// The fields of a [`CopyInfo`] that its encoding lacks.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CopyDetails {
     differs: bool,

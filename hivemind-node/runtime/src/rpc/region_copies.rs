@@ -15,7 +15,7 @@ use rustls::pki_types::CertificateDer;
 use super::client::{ExpectedCa, RpcClient};
 use super::enroll_error::EnrollError;
 use super::member_checks::ask_all;
-use super::protocol::{ EnrollmentRequest, EnrollmentResponse};
+use super::protocol::{EnrollmentRequest, EnrollmentResponse};
 
 /// The maximum number of members to ask, unless more have a replica in use.
 const MAX_ASKED_HOSTS: usize = 256;
@@ -35,7 +35,7 @@ pub fn likely_hosts_of_copies(state: &ClusterState) -> Vec<&MemberInfo> {
         .flat_map(|region| region.members())
         .chain(state.voters())
         .collect();
-    members.sort_by_key(|member| {
+    members.sort_by_cached_key(|member| {
         let has_copy = holders.contains(&member.node);
         let may_have_copy = member.voter_eligible
             || member
@@ -66,7 +66,7 @@ pub async fn ask_for_copies(
         .values()
         .map(|region| region.name.clone())
         .collect();
-let request = EnrollmentRequest::DetailedCopies { known };
+    let request = EnrollmentRequest::DetailedCopies { known };
     let answers = ask_all(client, addresses, request).await;
     let mut hosts: Vec<HostCopies> = answers
         .into_iter()
@@ -79,7 +79,6 @@ let request = EnrollmentRequest::DetailedCopies { known };
 
 fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
     match response {
-        
         EnrollmentResponse::DetailedCopies(mut host, details) => {
             for (copy, details) in host.copies.iter_mut().zip(details) {
                 details.add_to(copy);
@@ -89,4 +88,3 @@ fn copies_in(response: EnrollmentResponse) -> Option<HostCopies> {
         _ => None,
     }
 }
-

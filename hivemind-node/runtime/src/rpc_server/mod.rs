@@ -25,8 +25,8 @@ use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{Issuer, distrust};
 use crate::rpc::error::{Cause, within};
 use crate::rpc::protocol::{
-    BACKUP_TIMEOUT, CopyAnswer, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES,
-    MAX_DETAILED_COPIES, channel_binding, receive_request, send_message,
+    BACKUP_TIMEOUT, CopyDetails, EnrollmentRequest, EnrollmentResponse, MAX_COPIES,
+    channel_binding, receive_request, send_message,
 };
 use crate::rpc::tunnel::accept_tunnels;
 use crate::runs::file_sharing::share_files;
@@ -206,43 +206,16 @@ impl RpcServer {
                         .unwrap_or_default(),
                 )
             }
-            EnrollmentRequest::RegionCopy { group, generation } => match self
-                .handle
-                .query(move |machine| machine.region_copy(group))
-                .await
-            {
-                Ok(None) => EnrollmentResponse::RegionCopy(CopyAnswer::NoCopy),
-                Ok(Some(copy)) => {
-                    let state = &view.cluster_state;
-                    let is_member = peer_public_key(connection)
-                        .is_some_and(|key| state.member_by_key(&key).is_some());
-                    let may_know = is_member && generation == state.epoch().generation;
-                    EnrollmentResponse::RegionCopy(if may_know {
-                        CopyAnswer::Copy(copy)
-                    } else {
-                        CopyAnswer::Withheld
-                    })
-                }
-                Err(_) => EnrollmentResponse::RetryLater,
-            },
-            EnrollmentRequest::RegionCopies { known } => self
-                .own_copies(&known, MAX_COPIES, &view, connection)
-                .await
-                .map_or(
-                    EnrollmentResponse::RetryLater,
-                    EnrollmentResponse::RegionCopies,
-                ),
             EnrollmentRequest::DetailedCopies { known } => {
-                let Some(own) = self
-                    .own_copies(&known, MAX_DETAILED_COPIES, &view, connection)
-                    .await
-                else {
+                let Some(own) = self.own_copies(&known, &view, connection).await else {
                     return EnrollmentResponse::RetryLater;
                 };
                 let details = own.copies.iter().map(CopyDetails::of).collect();
                 EnrollmentResponse::DetailedCopies(own, details)
             }
             EnrollmentRequest::RegionBackup(_)
+            | EnrollmentRequest::RegionCopy { .. }
+            | EnrollmentRequest::RegionCopies { .. }
             | EnrollmentRequest::RunFile(_)
             | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
             request @ (EnrollmentRequest::RouteUses(_)
@@ -275,7 +248,6 @@ impl RpcServer {
     async fn own_copies(
         &self,
         known: &[RegionName],
-        max: usize,
         view: &View,
         connection: &Connection,
     ) -> Option<HostCopies> {
@@ -284,7 +256,7 @@ impl RpcServer {
             .query(|machine| machine.region_copies())
             .await
             .ok()?;
-        own.copies.truncate(max);
+        own.copies.truncate(MAX_COPIES);
         if peer_public_key(connection)
             .is_none_or(|key| view.cluster_state.member_by_key(&key).is_none())
         {

@@ -15,7 +15,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run_order::Step;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_types::internal::{drained_label, idle_label};
+use hivemind_types::{drained_label, idle_label};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 

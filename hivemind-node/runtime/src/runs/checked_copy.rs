@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::RunFile;
-use hivemind_storage::internal::{DiskBudget, DiskUse};
+use hivemind_storage::{DiskBudget, DiskUse};
 use rustix::fs::{Mode, OFlags};
 use thiserror::Error;
 

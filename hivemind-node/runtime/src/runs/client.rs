@@ -5,8 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::UNIX_EPOCH;
 
-use hivemind_client::internal::{Requests as _, RetryPolicy, requests};
-use hivemind_client::{ClientError, Consistency, HttpClient, NodeSide as _, RegionClient};
+use hivemind_client::internal::{NodeSide as _, Requests as _, RetryPolicy, requests};
+use hivemind_client::{ClientError, Consistency, HttpClient, RegionClient};
 use hivemind_core::ids::NodeName;
 use hivemind_core::keys::Keys;
 use hivemind_core::regions::{RunChanges, RunCommand, RunSummary, SubjectFilter};
@@ -19,7 +19,7 @@ use hivemind_core::wire::run_order::{
     KnownHost, OutputChunk, QuestionError, RunQuestion, RunResponse,
 };
 use hivemind_core::wire::target_tree::TargetTree;
-use hivemind_records::internal::{Piece, Prohibition};
+use hivemind_records::{Piece, Prohibition};
 use thiserror::Error;
 
 use super::http;

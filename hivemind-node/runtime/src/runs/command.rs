@@ -10,7 +10,7 @@ use hivemind_core::duration_text;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::run::{End, RunId, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
-use hivemind_types::internal::{is_after_reboot, is_bare_reboot, is_reboot};
+use hivemind_types::{is_after_reboot, is_bare_reboot, is_reboot};
 use nix::unistd::{Uid, User};
 use rustix::process::Signal;
 use tokio::sync::{Notify, mpsc};

@@ -18,7 +18,7 @@ use hivemind_client::{ClientError, Consistency};
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::ChunkSize;
+use hivemind_records::ChunkSize;
 use thiserror::Error;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

@@ -15,7 +15,7 @@ use hivemind_core::settings::Settings;
 use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
 use hivemind_core::wire::run_order::{Order, OutputChunk};
 use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_storage::internal::DiskBudget;
+use hivemind_storage::DiskBudget;
 use hivemind_types::bounded_map::BoundedMap;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::{JoinError, JoinSet};

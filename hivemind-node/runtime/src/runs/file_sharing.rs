@@ -9,7 +9,7 @@ use bytes::Bytes;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::member_info::MemberInfo;
-use hivemind_records::internal::Piece;
+use hivemind_records::Piece;
 use quinn::{Connection, SendStream};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
@@ -54,7 +54,7 @@ impl FilePeers {
         peers.retain(|peer| {
             peer.site() == view.site() && peer.node != view.node && view.is_reachable(peer.node)
         });
-        peers.sort_by_key(|peer| Some(peer.key) != self.source);
+        peers.sort_by_cached_key(|peer| Some(peer.key) != self.source);
         let request = EnrollmentRequest::RunFile(PieceRequest {
             nonce: file.nonce(),
             proof: file.offer.proof.clone(),

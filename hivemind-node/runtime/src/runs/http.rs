@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use data_encoding::{BASE64, HEXLOWER};
 use hivemind_api::model::{self, RunTargetState};
-use hivemind_client::{ClientError, HttpClient, routes};
+use hivemind_client::internal::routes;
+use hivemind_client::{ClientError, HttpClient};
 use hivemind_core::ids::{ClusterId, Digest256, NodeName};
 use hivemind_core::regions::RunCommand;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::run::{End, OutputSummary, RunId, TargetResult};
 use hivemind_core::wire::run_order::{OutputChunk, RunQuestion, RunResponse};
-use hivemind_records::internal::Piece;
+use hivemind_records::Piece;
 
 /// How long a node may wait for a change of a run.
 const WAIT: Duration = Duration::from_secs(30);

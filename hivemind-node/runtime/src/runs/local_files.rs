@@ -18,8 +18,8 @@ use hivemind_core::keys::hash;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::run::{MAX_REQUEST_BYTES, RunFile};
 use hivemind_core::wire::run_order::Order;
-use hivemind_records::internal::Piece;
-use hivemind_storage::internal::{DiskBudget, DiskUse};
+use hivemind_records::Piece;
+use hivemind_storage::{DiskBudget, DiskUse};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 

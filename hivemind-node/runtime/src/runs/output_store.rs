@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::{KEPT_OUTPUT_BYTES, MAX_EXCERPT_BYTES, OutputSummary};
 use hivemind_core::wire::run_order::{MAX_CHUNK_BYTES, OutputChunk};
-use hivemind_storage::internal::{DiskBudget, DiskUse};
+use hivemind_storage::{DiskBudget, DiskUse};
 use tokio::sync::mpsc;
 
 /// The maximum number of files of commands that have ended.

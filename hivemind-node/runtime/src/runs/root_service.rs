@@ -106,7 +106,7 @@ pub async fn serve(
     let (requests, received) = mpsc::channel(QUEUE);
     let (replies, mut to_send) = mpsc::channel(QUEUE);
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
-    let budget = hivemind_storage::internal::DiskBudget::of(&folder);
+    let budget = hivemind_storage::DiskBudget::of(&folder);
     // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.
     let mut executor = tokio::spawn(
         ExecutorTask::new(Some(folder), budget, settings, replies).run(received, idle_sender),

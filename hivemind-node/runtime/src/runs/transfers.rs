@@ -24,7 +24,7 @@ use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::{End, Progress, RunId, RunReport, TargetResult, TargetState};
 use hivemind_core::wire::run_order::{Order, OutputChunk, Step};
-use hivemind_records::internal::{ChunkSize, Piece};
+use hivemind_records::{ChunkSize, Piece};
 use hivemind_types::bounded_map::BoundedMap;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::sleep;

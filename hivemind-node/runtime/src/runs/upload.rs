@@ -10,7 +10,7 @@ use hivemind_client::internal::{AttemptError, RetryPolicy, invalid_argument, tra
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::RunFile;
-use hivemind_records::internal::{ChunkSize, FileRefusal, Piece, Refusal};
+use hivemind_records::{ChunkSize, FileRefusal, Piece, Refusal};
 use tokio::fs::{self, File};
 use tokio::io::AsyncReadExt as _;
 

@@ -5,11 +5,11 @@ use hivemind_core::groups::{
     Access, CommandContext, InstalledGroup, ReplicatedData, SnapshotError,
 };
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{GRANTED_STREAM, dropped_values, json_hash};
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{GRANTED_STREAM, dropped_values, json_hash};
 use hivemind_types::caught_panic::catch_panic;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

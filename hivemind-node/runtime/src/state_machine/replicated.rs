@@ -4,9 +4,9 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::with_required_version;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::wire::codec;
+use hivemind_core::with_required_version;
 use serde::Serialize;
 use thiserror::Error;
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::{VersionStatus, comparison, surveyed_comparisons};
+use hivemind_core::{VersionStatus, comparison, surveyed_comparisons};
 
 use tokio::time::{interval, timeout};
 
@@ -29,7 +29,7 @@ pub struct StateMachineVersion {
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// The version, as one voter knows it now. 
+    /// The version, as one voter knows it now.
     ///
     /// # Errors
     /// [`StateMachineError::Unavailable`] if no voter responds.
@@ -39,6 +39,7 @@ impl<M: StateMachine> Replicated<M> {
             .ok()
             .flatten()
             .ok_or(StateMachineError::Unavailable)?;
+        let view = self.node.view().ok_or(StateMachineError::Unavailable)?;
         let held_back_by = status
             .held_back_by
             .iter()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_core::internal::StateMark;
+use hivemind_core::StateMark;
 
 use super::StateMachine;
 use super::replicated::{Replicated, StateMachineError, encode_query};

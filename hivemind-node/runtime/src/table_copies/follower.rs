@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_base::supervisor::{Backoff, TaskOwner as _};
-use hivemind_client::internal::{Query, Refused as _};
-use hivemind_client::{ClientError, NodeSide as _, Records, RegionClient, TableWatcher};
+use hivemind_client::internal::{NodeSide as _, Query, TableWatcher};
+use hivemind_client::{ClientError, Records, RegionClient};
 use hivemind_core::groups::AccessError;
 use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::machine::Phase;
@@ -15,7 +15,7 @@ use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Record, Revision, SubjectFilter, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::{Grants, Right};
-use hivemind_records::internal::InstanceFilter;
+use hivemind_records::InstanceFilter;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::fork_check::ForkCheck;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use hivemind_client::RegionClient;
 use hivemind_core::regions::{Revision, SubjectFilter};
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use tokio::time::Instant;
 
 use super::TableId;

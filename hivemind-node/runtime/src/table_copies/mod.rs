@@ -21,15 +21,14 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use hivemind_base::supervisor::TaskTracker;
-use hivemind_client::ClientError;
-use hivemind_client::internal::{Page, Query, Refusal, Reply, answer_from_copy};
+use hivemind_client::internal::{Page, Query, Reply, answer_from_copy};
+use hivemind_client::{ClientError, Refusal};
 use hivemind_core::ids::GroupId;
 use hivemind_core::regions::{ReadStart, Revision, StreamName, SubjectFilter, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::InstanceFilter;
 use hivemind_sections::RemoteServices;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -577,7 +576,7 @@ impl Entries {
 
 /// The filter with which the voters send these keys.
 fn filter_for_voters(keys: &CopyPrefixes) -> SubjectFilter {
-keys.filter().expect("the length was checked")
+    keys.filter().expect("the length was checked")
 }
 
 /// Whether the node has all records of a region, because it is a voter or about to become one.

@@ -3,8 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use hivemind_client::internal::Query;
-use hivemind_client::later::PROTECTED;
+use hivemind_client::internal::{PROTECTED, Query};
 use hivemind_core::regions::{Subject, SubjectFilter};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -49,7 +48,7 @@ impl CopyPrefixes {
         {
             return Err(CopyPrefixesError::NotAFolder(invalid.clone()));
         }
-        prefixes.sort();
+        prefixes.sort_unstable();
         prefixes.dedup();
         let prefixes = CopyPrefixes(prefixes.into());
         prefixes.filter().ok_or(CopyPrefixesError::TooLong)?;
@@ -84,7 +83,6 @@ impl CopyPrefixes {
             PROTECTED.trim_end_matches('/')
         ))
         .ok()
-        .filter(SubjectFilter::is_short)
     }
 
     /// Whether a cache has every key that the query can select. `is_offline`: no voter responds.

@@ -12,7 +12,7 @@ use hivemind_core::regions::{ReadStart, SubjectFilter};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::Right;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::InstanceFilter;
+use hivemind_records::InstanceFilter;
 use hivemind_sections::RemoteServices;
 
 /// The marks of services with leases. They decide the field `master`, so a cache has them exactly
@@ -143,7 +143,7 @@ fn may_read(part: &str, view: &View) -> bool {
     view.cluster_state
         .allows(&own.grants, Right::Read, RegionName::GLOBAL, TABLE)
         || paths.any(|path| {
-            path == hivemind_records::internal::ALL_KEYS
+            path == hivemind_records::ALL_KEYS
                 || part == path
                 || includes(&format!("{path}/>"), part)
         })
@@ -152,7 +152,9 @@ fn may_read(part: &str, view: &View) -> bool {
 fn parts_of(query: &Query) -> Vec<String> {
     match query {
         // The registry has no protected paths.
-        Query::Newest { prefix, .. } if prefix.starts_with(hivemind_client::later::PROTECTED) => {
+        Query::Newest { prefix, .. }
+            if prefix.starts_with(hivemind_client::internal::PROTECTED) =>
+        {
             Vec::new()
         }
         Query::Newest { filter, prefix, .. } if *filter == SubjectFilter::all() => {

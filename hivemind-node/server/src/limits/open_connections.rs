@@ -219,7 +219,7 @@ impl OpenConnections {
         let mut waiting: Vec<_> = waiting
             .filter(|(since, _)| since.elapsed() >= time)
             .collect();
-        waiting.sort_by_key(|(since, _)| *since);
+        waiting.sort_by_cached_key(|(since, _)| *since);
         waiting
             .into_iter()
             .map(|(_, connection)| connection)

@@ -132,7 +132,7 @@ impl ResponseBudget {
     fn close_blocked(&self, mut excess: usize, time: Duration) {
         let mut blocked = self.connections.waiting_for(time);
         // What is closed already frees its bytes in a moment.
-        blocked.sort_by_key(|connection| !connection.is_closing());
+        blocked.sort_by_cached_key(|connection| !connection.is_closing());
         for connection in blocked {
             let reserved = connection.reserved.load(Ordering::Relaxed);
             if excess > 0 && reserved > 0 && connection.is_blocked() {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use hivemind_api::{ConsulHost, PortOwner};
 use hivemind_base::net::{accepts_remote_clients, is_redundant_fallback, listen, listen_early};
 use hivemind_base::supervisor::TaskOwner as _;
-use hivemind_client::RoleApi;
+use hivemind_client::internal::RoleApi;
 use hivemind_core::problem::ProblemKind;
 use hivemind_sections::DnsHandle;
 use tokio::sync::{mpsc, oneshot};

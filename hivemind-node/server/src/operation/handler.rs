@@ -3,7 +3,7 @@
 use std::any::Any;
 
 use axum::response::Response;
-use hivemind_client::BoxFuture;
+use hivemind_client::internal::BoxFuture;
 
 use crate::api_error::ApiError;
 use crate::query::{QueryText, RouteQuery};

@@ -27,8 +27,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, StatusCode
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::PREFER_COMPLETE;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::EventSource;
-use hivemind_core::view::View;
+use hivemind_client::internal::EventSource;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::Tunnel;

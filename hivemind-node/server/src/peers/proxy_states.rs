@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use axum::http::StatusCode;
 use hivemind_api::model::{ProxyGuard, ProxyRouteState, ProxyRouteStates};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -32,7 +31,7 @@ pub(crate) async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<Stri
         .map(|host| &**host)
         .filter(|host| is_proxy(host))
         .collect();
-    proxies.sort_by_key(|proxy| proxy.site() != view.site());
+    proxies.sort_by_cached_key(|proxy| proxy.site() != view.site());
     let up: BTreeSet<_> = (proxies.iter())
         .filter(|proxy| view.member(proxy.node).is_some() && !view.has_failed(proxy.node))
         .map(|proxy| proxy.node)

@@ -17,7 +17,7 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, Request, Version, h
 use axum::response::{IntoResponse as _, Response};
 use hivemind_api::Anonymous;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::RoleApi;
+use hivemind_client::internal::RoleApi;
 use hivemind_services::web_hooks::REVISION_HEADER;
 use hyper::body::Incoming;
 

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use axum::http::request::Parts;
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::{ApiCall, RoleApi};
+use hivemind_client::internal::{ApiCall, RoleApi};
 use hyper::body::Incoming;
 use tokio::time::Instant;
 

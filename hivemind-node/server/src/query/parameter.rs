@@ -186,7 +186,7 @@ pub(crate) const QUEUE_IDEMPOTENCY_KEY: Parameter = header(
      host remembers the last 16,384 keys for each region, also after a restart.",
     &[
         MinLength(1),
-        MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),
+        MaxLength(hivemind_client::internal::MAX_IDEMPOTENCY_KEY),
     ],
 );
 pub(crate) const IDEMPOTENCY_KEY: Parameter = header(
@@ -196,6 +196,6 @@ pub(crate) const IDEMPOTENCY_KEY: Parameter = header(
      for ten minutes, and under heavy load for at least one.",
     &[
         MinLength(1),
-        MaxLength(hivemind_client::MAX_IDEMPOTENCY_KEY),
+        MaxLength(hivemind_client::internal::MAX_IDEMPOTENCY_KEY),
     ],
 );

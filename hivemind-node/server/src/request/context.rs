@@ -50,7 +50,7 @@ pub(crate) struct RequestContext {
     /// The revision that a write must find, from its conditions. 0: the record must not exist.
     pub(crate) expected: Option<Revision>,
     /// Set for a write of records with an `Idempotency-Key`.
-    pub(crate) retry: Option<Arc<hivemind_client::Retry>>,
+    pub(crate) retry: Option<Arc<hivemind_client::internal::Retry>>,
     /// The credential that authorized the request. `None` if none was needed.
     pub(crate) credential: Option<AuthorizedCredential>,
     /// When the response must be ready.

@@ -3,8 +3,8 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use hivemind_client::later::ANONYMOUS;
-use hivemind_client::{NodeSide as _, RegionClient};
+use hivemind_client::RegionClient;
+use hivemind_client::internal::{ANONYMOUS, NodeSide as _};
 use hivemind_runtime::NodeHandle;
 
 use crate::client_addr::{ClientAddr, UnixPeer};

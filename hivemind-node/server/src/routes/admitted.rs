@@ -347,7 +347,7 @@ pub(super) async fn revoke_token(
         // The token may have expired already. The list of tokens shows whether it is still there.
         let _outcome = timeout_at(
             request.deadline,
-            handle.propose_operation(ControlOperation::RevokeToken { id: token }),
+            handle.propose(ControlOperation::RevokeToken { id: token }),
         )
         .await;
     }
@@ -445,12 +445,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
         key,
         permissions: permissions.clone(),
     };
-    match timeout_at(
-        request.deadline,
-        request.app.handle.propose_operation(command),
-    )
-    .await
-    {
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(host = %name, roles = ?role_names(&permissions.roles), voter = permissions.voter, "changed over HTTP what a host may do");
             let view = request.view_after_change()?;

@@ -28,12 +28,7 @@ pub(super) async fn commit(
     command: ControlOperation,
     if_unknown: &str,
 ) -> Result<Position, ApiError> {
-    match timeout_at(
-        request.deadline,
-        request.app.handle.propose_operation(command),
-    )
-    .await
-    {
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
         Ok(Outcome::Committed { position }) => Ok(position),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
         Ok(Outcome::OutcomeUnknown) | Err(_) => {

@@ -12,12 +12,11 @@ use hivemind_api::model::{
 use hivemind_base::supervisor::Backoff;
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
-use hivemind_core::internal::{ComparisonFinding, Verdict, surveyed_comparisons};
-use hivemind_core::machine::Machine;
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{ComparisonFinding, Verdict, surveyed_comparisons};
 use tokio::time::{Instant, sleep};
 
 use super::members::{MEMBER_NAME, unknown_member};

@@ -222,12 +222,7 @@ async fn change(
             ),
         };
     }
-    match timeout_at(
-        request.deadline,
-        request.app.handle.propose_operation(command),
-    )
-    .await
-    {
+    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
         Ok(Outcome::Committed { position }) => {
             // The client may list the features next.
             request.app.handle.wait_until_visible(position).await;

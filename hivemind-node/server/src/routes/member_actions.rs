@@ -128,10 +128,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
     } else {
         None
     };
-    let proposal = request
-        .app
-        .handle
-        .propose_operation(command(action, reason, member));
+    let proposal = request.app.handle.propose(command(action, reason, member));
     match timeout_at(request.deadline, proposal).await {
         Ok(Outcome::Committed { position }) => {
             tracing::info!(member = %name, node = %member.node, ?action, %position, "changed a member over HTTP");

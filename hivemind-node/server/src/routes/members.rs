@@ -1,7 +1,5 @@
 //! Returns members and neighborhoods, and streams the changes of members.
 
-use std::collections::BTreeMap;
-
 use axum::response::Response;
 use hivemind_api::model::{
     ApiErrorKind, FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods,

@@ -8,11 +8,11 @@ use axum::response::Response;
 use hivemind_api::model::{
     ActionOutcome, ApiErrorKind, ProxyGuard, ReleaseRouteBody, ReleaseRouteResult,
 };
+use hivemind_core::host_list;
 use hivemind_core::ids::NodeName;
-use hivemind_core::internal::host_list;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
-use hivemind_runtime::internal::release_guard;
+use hivemind_runtime::release_guard;
 use tokio::time::{Instant, sleep};
 
 use super::refusal_error::refusal_error;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{Timeline, TimelineEntry};
-use hivemind_client::EventSource;
+use hivemind_client::internal::EventSource;
 use hivemind_core::time::Timestamp;
 use hivemind_services::timeline::{Journal, RecordChanges, Selection, is_observer};
 use tokio::time::{sleep, timeout_at};

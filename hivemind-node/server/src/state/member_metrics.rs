@@ -42,7 +42,7 @@ pub(crate) struct Limited<T> {
 
 impl<T: Ranked + Clone> Limited<T> {
     pub(crate) fn new(mut items: Vec<T>) -> Self {
-        items.sort_by_key(|item| Reverse(item.rank()));
+        items.sort_by_cached_key(|item| Reverse(item.rank()));
         let omitted = items.len().saturating_sub(T::LIMIT);
         items.truncate(T::LIMIT);
         Limited { items, omitted }

@@ -4,8 +4,8 @@ use std::sync::{Arc, PoisonError, Weak};
 
 use axum::body::Bytes;
 use hivemind_api::model::{self, KeyPage};
-use hivemind_client::internal::{Query, Requests as _, wire};
-use hivemind_client::{ClientError, Consistency, ReadKey, Records, RegionClient, SharedReads};
+use hivemind_client::internal::{Query, ReadKey, Requests as _, SharedReads, wire};
+use hivemind_client::{ClientError, Consistency, Records, RegionClient};
 use hivemind_core::regions::{ReadStart, Record};
 use tokio::sync::Mutex;
 

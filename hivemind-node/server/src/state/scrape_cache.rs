@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use hivemind_api::model::{StateMachineReport, VoterGroup};
+use hivemind_core::ProblemList;
 use hivemind_core::ids::NodeId;
-use hivemind_core::internal::ProblemList;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 

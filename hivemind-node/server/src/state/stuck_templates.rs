@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_api::model::StuckTemplate;
-use hivemind_core::internal::{ExpectedDuring, Symptom};
 use hivemind_core::problem::ProblemKind;
+use hivemind_core::{ExpectedDuring, Symptom};
 use hivemind_sections::limits::short_line;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{AcmeEnableBody, AcmeStatus};
-use hivemind_client::internal::Refused as _;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::why_not_ordered;
 use hivemind_types::view::View;

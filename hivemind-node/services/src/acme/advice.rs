@@ -37,7 +37,7 @@ pub(crate) fn failed_validation(
         .filter_map(|(address, result)| Some((*address, result.as_ref().err()?)))
         .collect();
     // A dead proxy explains more than a stranger's address.
-    obstacles.sort_by_key(|(address, _)| proxy_at(*address, proxies).is_none());
+    obstacles.sort_by_cached_key(|(address, _)| proxy_at(*address, proxies).is_none());
     let advice = match obstacles.first() {
         Some((address, obstacle)) => about_obstacle(*address, obstacle, proxies),
         None if probe.0.is_empty() => {

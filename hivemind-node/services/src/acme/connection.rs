@@ -6,7 +6,7 @@ use std::time::{Duration, SystemTime};
 use bytes::Bytes;
 use hivemind_base::net::connect_to;
 use hivemind_base::net::http::{HttpSender, SendError};
-use hivemind_client::BoxFuture;
+use hivemind_client::internal::BoxFuture;
 use hivemind_sections::Url;
 use http::header::{HOST, RETRY_AFTER, USER_AGENT};
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode};

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
 use hivemind_client::ClientError;
-use hivemind_client::internal::Refused as _;
 use hivemind_runtime::NodeHandle;
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use hivemind_types::problem::ProblemKind;
 use tokio::time::sleep;
 

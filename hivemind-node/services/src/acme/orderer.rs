@@ -8,8 +8,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_client::internal::Refused as _;
-use hivemind_client::{ClientError, Revision};
+use hivemind_client::{ClientError, Lost, Revision};
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::why_not_ordered;
 use hivemind_types::ids::NodeName;
@@ -26,7 +25,7 @@ use crate::acme::records::{AccountRecord, NameRecord};
 use crate::acme::schedule::Job;
 use crate::acme::store::{LOCK_TTL, Store};
 use crate::acme::system::{now, random};
-use crate::acme::table::{LOCK_KEY, Table, name_key, proxy_key};
+use crate::acme::table::{Table, name_key, proxy_key};
 
 /// How often the times in the table are compared with the clock, which can jump.
 const TICK: Duration = Duration::from_secs(1);
@@ -220,14 +219,16 @@ impl Orderer {
     }
 
     async fn work_under_lock(&mut self) -> Result<(), ClientError> {
-        let store = self.store.clone();
-        let lock = store.lock(&self.proxy).await?;
+        let (lock, renewals) = self.store.lock(&self.proxy).await?;
         let result = tokio::select! {
             result = self.round(lock) => result,
-            error = keep_lock(&store, lock) => return Err(error),
+            lost = renewals.lost() => return Err(match lost {
+                Lost::Refused(error) => error,
+                _ => ClientError::Unavailable,
+            }),
         };
         // Otherwise, it expires.
-        let _ = store.delete(LOCK_KEY, Some(lock)).await;
+        let _ = renewals.end().await;
         result
     }
 
@@ -310,18 +311,6 @@ impl Orderer {
                     result => result?,
                 }
             }
-        }
-    }
-}
-
-/// Returns when the lock may be lost.
-async fn keep_lock(store: &Store, lock: Revision) -> ClientError {
-    loop {
-        sleep(LOCK_TTL / 3).await;
-        match timeout(LOCK_TTL / 2, store.renew_lock(lock)).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => return error,
-            Err(_) => return ClientError::Unavailable,
         }
     }
 }

@@ -2,14 +2,16 @@
 
 use std::time::Duration;
 
-use hivemind_client::internal::{Refusal, Refused as _, Requests as _, requests};
+use hivemind_client::internal::{
+    Lease, NodeSide as _, Renewals, Requests as _, lease_clock, requests,
+};
 use hivemind_client::{
-    ClientError, NewRecord, NodeSide as _, RecordWatcher, RegionClient, Revision, StreamConfig,
+    ClientError, NewRecord, RecordWatcher, Refusal, RegionClient, Revision, StreamConfig,
     StreamName, Subject, SubjectFilter,
 };
 use hivemind_runtime::NodeHandle;
-use hivemind_types::internal::{ACME_TABLE, built_in_name};
 use hivemind_types::wire::region::RegionName;
+use hivemind_types::{ACME_TABLE, built_in_name};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -99,27 +101,52 @@ impl Store {
         self.write(deletion).await.map(drop)
     }
 
-    /// Returns the revision of the lock. The locks of the registry would need a grant, and any
-    /// client with that grant could stop the renewals.
-    pub(crate) async fn lock(&self, holder: &str) -> Result<Revision, ClientError> {
+    /// Returns the revision of the lock, and its renewals. The locks of the registry would need a
+    /// grant, and any client with that grant could stop the certificates.
+    pub(crate) async fn lock(&self, holder: &str) -> Result<(Revision, Renewals), ClientError> {
         let mut record = new_record(LOCK_KEY, &holder)?;
         record.expected = Some(Revision(0));
         record.lifetime_ms = Some(LOCK_TTL_MS);
-        self.write(record).await
-    }
-
-    pub(crate) async fn renew_lock(&self, revision: Revision) -> Result<(), ClientError> {
-        let request = requests::Renew {
-            stream: TABLE.clone(),
-            subject: Subject::new(LOCK_KEY)?,
+        let asked_at = lease_clock();
+        let revision = self.write(record).await?;
+        let lock = Lock {
+            store: self.clone(),
             revision,
-            lifetime_ms: LOCK_TTL_MS,
         };
-        self.0.propose(request).await
+        Ok((revision, Renewals::start(lock, LOCK_TTL, asked_at).await?))
     }
 
     async fn write(&self, record: NewRecord) -> Result<Revision, ClientError> {
         Ok(self.0.write(&TABLE, vec![record]).await?.first)
+    }
+}
+
+/// The key that the ordering proxy holds.
+struct Lock {
+    store: Store,
+    revision: Revision,
+}
+
+impl Lease for Lock {
+    fn client(&self) -> &RegionClient {
+        &self.store.0
+    }
+
+    async fn renew(&self) -> Result<(), ClientError> {
+        let request = requests::Renew {
+            stream: TABLE.clone(),
+            subject: Subject::new(LOCK_KEY)?,
+            revision: self.revision,
+            lifetime_ms: LOCK_TTL_MS,
+        };
+        self.client().propose(request).await
+    }
+
+    async fn end(&self) -> Result<(), ClientError> {
+        match self.store.delete(LOCK_KEY, Some(self.revision)).await {
+            Err(error) if error.is_conflict() => Ok(()),
+            ended => ended,
+        }
     }
 }
 

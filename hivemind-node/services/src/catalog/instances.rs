@@ -12,9 +12,10 @@ use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
 };
 use hivemind_sections::{HealthRank, HealthStatus, PortProbes, SilentHost};
+use hivemind_types::wire::codec::drain_owner::DrainOwner;
 
 use super::members::{labels_of, state};
-use super::run_drains::{Drainer, draining_run};
+use super::run_drains::{draining_run, owner_of_entry};
 
 /// An instance that is not compared with the others of its service yet.
 pub(super) struct Candidate {
@@ -148,8 +149,8 @@ fn candidate(
     );
     let member = view.cluster_state.host(node);
     let run = draining_run(
-        member.and_then(|member| Drainer::of_host(member)),
-        Drainer::of_entry(&host.services, entry),
+        member.and_then(|member| DrainOwner::of_host(member)),
+        owner_of_entry(&host.services, entry),
     );
     let listed = ListedInstance {
         written_name: (entry.name != name).then(|| entry.name.clone()),

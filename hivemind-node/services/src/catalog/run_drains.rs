@@ -1,52 +1,25 @@
 //! Tells the drains of rollouts and reboots from those of operators.
-//!
-//! The formats of a member and of a published service have the id of such a run only in the reason
-//! of the drain. So these texts never change, and only this module decodes them.
 
-use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::run::RunId;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
+use hivemind_types::wire::codec::drain_owner::DrainOwner;
 
-const ROLLOUT_PREFIX: &str = "rollout ";
-const REBOOT_PREFIX: &str = "reboot by run ";
-
-/// Who has drained an instance, or its host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Drainer {
-    Run(RunId),
-    Operator,
-}
-
-impl Drainer {
-    /// `None` if the host is not drained.
-    pub(super) fn of_host(host: &MemberInfo) -> Option<Self> {
-        let reason = host.drain_reason.as_ref().map(|reason| reason.as_str());
-        host.is_drained
-            .then(|| Self::of_marker(reason.unwrap_or_default(), REBOOT_PREFIX))
+/// `None` if the instance has no drain of its own.
+pub(super) fn owner_of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<DrainOwner> {
+    let reason = entry.drain.as_ref()?;
+    // An operator can give any reason, also one that looks like that of a rollout.
+    if !services.rollout_drains.contains(&entry.label()) {
+        return Some(DrainOwner::Operator);
     }
-
-    /// `None` if the instance has no drain of its own.
-    pub(super) fn of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<Self> {
-        let reason = entry.drain.as_ref()?;
-        // An operator can give any reason, also one that looks like that of a rollout.
-        if !services.rollout_drains.contains(&entry.label()) {
-            return Some(Drainer::Operator);
-        }
-        Some(Self::of_marker(reason, ROLLOUT_PREFIX))
-    }
-
-    fn of_marker(marker: &str, prefix: &str) -> Self {
-        let run = marker.strip_prefix(prefix).and_then(|id| id.parse().ok());
-        run.map_or(Drainer::Operator, Drainer::Run)
-    }
+    Some(DrainOwner::decode_rollout(reason))
 }
 
 /// The run that has drained an instance. `None` if an operator has too, because that drain outlasts
 /// the run. Of two runs, the reboot counts, like its reason in the list of services.
-pub(super) fn draining_run(host: Option<Drainer>, entry: Option<Drainer>) -> Option<RunId> {
+pub(super) fn draining_run(host: Option<DrainOwner>, entry: Option<DrainOwner>) -> Option<RunId> {
     match (host, entry) {
-        (Some(Drainer::Operator), _) | (_, Some(Drainer::Operator)) | (None, None) => None,
-        (Some(Drainer::Run(run)), _) | (None, Some(Drainer::Run(run))) => Some(run),
+        (Some(DrainOwner::Operator), _) | (_, Some(DrainOwner::Operator)) | (None, None) => None,
+        (Some(DrainOwner::Run(run)), _) | (None, Some(DrainOwner::Run(run))) => Some(run),
     }
 }
 
@@ -77,8 +50,14 @@ mod tests {
             if has_rollout {
                 services.rollout_drains.insert("web".to_owned());
             }
-            let host = host_reason.map(|reason| Drainer::of_marker(reason, REBOOT_PREFIX));
-            let run = draining_run(host, Drainer::of_entry(&services, &entry));
+            let host = host_reason.and_then(|reason| {
+                let mut member = hivemind_types::testing::fixture::member(1, false, 1);
+                member.is_drained = true;
+                member.drain_reason =
+                    Some(hivemind_types::wire::access::Label::new(reason).unwrap());
+                DrainOwner::of_host(&member)
+            });
+            let run = draining_run(host, owner_of_entry(&services, &entry));
             assert_eq!(
                 run.map(|run| run.to_string()).as_deref(),
                 expected,

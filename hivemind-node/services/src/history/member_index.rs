@@ -4,8 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use hivemind_api::model::{Event, FormerHost, HistoryEntry, LeaveReason, MemberRef};
-use hivemind_core::time::Timestamp;
+use hivemind_api::model::{Event, FormerHost, HistoryEntry, MemberRef};
 
 use super::cursor::Cursor;
 use super::occurrence::{Fact, Occurrence};
@@ -193,7 +192,7 @@ mod tests {
 
     fn at(time: u64, fact: Fact) -> Arc<Occurrence> {
         Arc::new(Occurrence {
-            time: Timestamp(time),
+            time: hivemind_core::time::Timestamp(time),
             fact,
         })
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hivemind_api::model::{
     Event, FormerHost, HistoryEntry, HistoryEntryKind, ListedInstance, LoggedEvent, MemberRef,
 };
-use hivemind_core::internal::Diagnosis;
+use hivemind_core::Diagnosis;
 use hivemind_core::time::Timestamp;
 
 use super::cursor::Cursor;

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hivemind_core::internal::{
+use hivemind_core::{
     Diagnosis, MAX_NAMED_HOSTS, ProblemList, ProblemSeverity, ProblemSubject, problem_tolerance,
 };
 use tokio::time::Instant;
@@ -132,7 +132,7 @@ mod tests {
     use hivemind_core::ids::NodeName;
     use hivemind_core::problem::ProblemKind;
     use hivemind_core::time::Timestamp;
-    use hivemind_types::internal::{Outage, ProblemSubject, Symptom, SymptomReport};
+    use hivemind_types::{Outage, ProblemSubject, Symptom, SymptomReport};
 
     use super::ProblemChange::{Began, Continued, Solved};
     use super::*;

@@ -3,9 +3,8 @@
 
 use std::io;
 
-use hivemind_core::internal::Diagnosis;
-use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::{DiskUse, };
+use hivemind_core::Diagnosis;
+use hivemind_runtime::{DiskUse, NodeHandle};
 use tokio::task::spawn_blocking;
 
 use crate::cache_file;

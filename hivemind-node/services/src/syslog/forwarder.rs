@@ -7,9 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use data_encoding::HEXLOWER;
-use hivemind_client::internal::SYSLOG_CONSUMERS;
-use hivemind_client::internal::{ReaderTurns, Refused as _, Requests as _, requests};
-use hivemind_client::{ClientError, ConsumerReader, NodeSide as _, RegionClient};
+use hivemind_client::internal::{
+    NodeSide as _, ReaderTurns, Requests as _, SYSLOG_CONSUMERS, requests,
+};
+use hivemind_client::{ClientError, ConsumerReader, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{
     ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter,

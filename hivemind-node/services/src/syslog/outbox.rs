@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use hivemind_runtime::internal::DiskBudget;
+use hivemind_runtime::DiskBudget;
 pub(super) use hivemind_runtime::outbox::{Batch, Outbox};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;

@@ -13,14 +13,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_client::internal::{
-    ChunkSize, Refusal, Refused as _, Requests as _, count_within, requests, transfer_chunk,
+    ChunkSize, NodeSide as _, Requests as _, count_within, requests, transfer_chunk,
 };
-use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
+use hivemind_client::{ClientError, Consistency, Refusal, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::NodeHandle;
-use hivemind_runtime::internal::max_chunk_size;
+use hivemind_runtime::{NodeHandle, max_chunk_size};
 use serde::Deserialize;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};

@@ -13,14 +13,14 @@ use std::time::Duration;
 
 use hivemind_api::model::MemberProblem;
 use hivemind_base::supervisor::TaskTracker;
-use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
-use hivemind_client::{ClientError, Consistency, NodeSide as _, RegionClient};
-use hivemind_core::internal::{ProblemSubject, Symptom};
+use hivemind_client::internal::{NodeSide as _, Query, Requests as _, requests};
+use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Record, Revision, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{ProblemSubject, Symptom};
 use hivemind_runtime::NodeHandle;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval, interval_at, sleep};
@@ -466,7 +466,7 @@ impl Deliverer {
             Some((self.hooks.get(key)?, worker.lasting_error.borrow().clone()?))
         });
         let mut failing = Vec::from_iter(failing);
-        failing.sort_by_key(|(hook, _)| !hook.is_for_problems());
+        failing.sort_by_cached_key(|(hook, _)| !hook.is_for_problems());
         let ids = failing
             .iter()
             .take(MAX_FAILING_IDS)

@@ -1,7 +1,7 @@
 //! Changes that the leader makes to stored webhooks: it parks those of revoked credentials, and
 //! hides the queries of earlier versions.
 
-use hivemind_client::internal::{Query, Refused as _, Requests as _, requests};
+use hivemind_client::internal::{Query, Requests as _, requests};
 use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::regions::{NewRecord, Subject, SubjectFilter};
 use hivemind_core::view::View;

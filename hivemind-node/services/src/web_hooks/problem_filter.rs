@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_api::decode_body;
 use hivemind_api::registry::JsonObject;
-use hivemind_core::internal::ProblemSeverity;
+use hivemind_core::ProblemSeverity;
 use serde_json::Value;
 use thiserror::Error;
 

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::supervisor::{Backoff, TaskOwner as _};
-use hivemind_client::internal::{Query, Refused as _, Requests as _};
-use hivemind_client::{ClientError, Consistency, ConsumerReader, NodeSide as _, RegionClient};
+use hivemind_client::internal::{NodeSide as _, Query, Requests as _};
+use hivemind_client::{ClientError, Consistency, ConsumerReader, RegionClient};
 use hivemind_core::regions::{Delivery, NewRecord, Record, Revision, Settlement, Subject};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;

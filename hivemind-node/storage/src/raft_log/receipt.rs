@@ -27,8 +27,8 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use hivemind_base::atomic_file;
+use hivemind_core::EntryId;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::EntryId;
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 

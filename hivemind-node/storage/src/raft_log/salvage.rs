@@ -20,9 +20,9 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{EntryId, LogLoss, VoterChange, changes_voters};
 use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
+use hivemind_core::{EntryId, LogLoss, VoterChange, changes_voters};
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState};
 

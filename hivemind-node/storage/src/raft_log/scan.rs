@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::{fs, io};
 
+use hivemind_core::EntryId;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::EntryId;
 use protobuf::Message as _;
 use raft::eraftpb::HardState;
 

@@ -3,8 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use hivemind_core::LogLoss;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftSnapshot, RaftWrite, Write};
 
 use super::{

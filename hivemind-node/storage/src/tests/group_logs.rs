@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use hivemind_core::LogLoss;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::LogLoss;
 use hivemind_core::storage::{RaftEntry, RaftSnapshot, RaftWrite, Write};
 
 use super::{create_voter, entries, hard_state, reopen, snapshot};

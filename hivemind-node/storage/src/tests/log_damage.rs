@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{EntryId, LogLoss, VoterChange};
 use hivemind_core::rng::Rng;
 use hivemind_core::storage::{RaftEntry, RaftWrite, RecoveredRaftLog, Write};
+use hivemind_core::{EntryId, LogLoss, VoterChange};
 use protobuf::Message as _;
 use raft::eraftpb::HardState;
 use raft_engine::env::DefaultFileSystem;

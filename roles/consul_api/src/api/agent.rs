@@ -74,7 +74,7 @@ pub(super) fn datacenters(request: &Request<'_>) -> Reply {
         .filter(|(_, other)| all.own() != Some(other.name.as_str()))
         .collect();
     if let Some(view) = request.node.view() {
-        sites.sort_by_key(|(site, _)| view.site_rank(*site));
+        sites.sort_by_cached_key(|(site, _)| view.site_rank(*site));
     }
     let mut names = vec![request.datacenter];
     for (_, other) in sites {

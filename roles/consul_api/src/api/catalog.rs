@@ -234,7 +234,7 @@ impl Query {
         datacenter: &str,
     ) -> Option<Value> {
         let mut checks: Vec<_> = host.checks_of(id).collect();
-        checks.sort_by_key(|(_, check)| &check.instance);
+        checks.sort_by_cached_key(|(_, check)| &check.instance);
         let is_selected = !self.only_passing
             || checks
                 .iter()

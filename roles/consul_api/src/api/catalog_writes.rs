@@ -4,10 +4,9 @@
 use std::collections::BTreeMap;
 
 use hivemind_api::registry::{Entry, EntryPath, OutsideService, TABLE};
-use hivemind_client::internal::Refused as _;
+use hivemind_client::internal::{KeyPages, NodeSide as _, RecordSelection, Requests as _};
 use hivemind_client::{
-    ClientError, Consistency, KeyPages, NewRecord, NodeSide as _, RecordSelection, Revision,
-    StreamConfig, StreamName, Subject, SubjectFilter,
+    ClientError, Consistency, NewRecord, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_sections::catalog::{CheckState, OutsideNode, ServiceEntry, names};
 use hivemind_sections::limits::short_line;
@@ -62,7 +61,7 @@ fn updated(known: &OutsideNode, described: &OutsideNode) -> OutsideNode {
 impl NodeState {
     fn of(stored: &StoredEntries) -> Self {
         let mut entries: Vec<_> = stored.values().collect();
-        entries.sort_by_key(|entry| entry.revision);
+        entries.sort_by_cached_key(|entry| entry.revision);
         NodeState {
             entries: entries
                 .into_iter()
@@ -520,7 +519,7 @@ async fn read_entries(
     let label = names::label(&node.to_lowercase());
     while !pages.is_complete() {
         let page = match region
-            .records(&pages.query(u32::MAX), Consistency::Latest)
+            .page(&pages.next_query(u32::MAX), Consistency::Latest)
             .await
         {
             Err(error) if error.is_missing_stream() => return Ok(None),

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_client::idempotency_key;
+use hivemind_client::internal::idempotency_key;
 use http::HeaderValue;
 use serde::Deserialize as _;
 use serde_json::{Map, Value};

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_client::later::{Entries, Entry, EntryQuery};
-use hivemind_client::{
-    ClientError, Consistency, KeyClient, ReadKey, ReadStart, RecordSelection, Revision,
-    SharedAnswer, SharedReads, SubjectFilter, WatchCursor,
+use hivemind_client::internal::{
+    Entries, Entry, EntryQuery, KeyClient, ReadKey, RecordSelection, SharedAnswer, SharedReads,
+    WatchCursor,
 };
+use hivemind_client::{ClientError, Consistency, ReadStart, Revision, SubjectFilter};
 use hivemind_types::wire::grants::Right;
 use http::Response;
 use tokio::sync::{OnceCell, Semaphore};

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use bytes::Bytes;
 use data_encoding::BASE64;
 use hivemind_api::key_escape::{escape, escape_prefix, unescape};
-use hivemind_client::later::{
-    Condition, Entry, EntryQuery, Failure, PROTECTED, SessionId, Step, Transaction, Value,
+use hivemind_client::internal::{
+    Condition, Entry, EntryQuery, Failure, NodeSide as _, PROTECTED, Step, Transaction, Value,
+    percent_encoded,
 };
-use hivemind_client::{Consistency, NewRecord, Revision, StreamName, percent_encoded};
+use hivemind_client::{Consistency, NewRecord, Revision, SessionId, StreamName};
 use hivemind_types::wire::grants::Right;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};

@@ -23,8 +23,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use hivemind_client::BoxFuture;
-use hivemind_client::{ApiCall, RoleApi};
+use hivemind_client::internal::{ApiCall, BoxFuture, RoleApi};
 use hivemind_types::wire::region::RegionName;
 use hivemind_types::wire::site::HostDatacenter;
 use http::request::Parts;

@@ -1,6 +1,6 @@
 //! Nodes, services and checks as JSON.
 
-use hivemind_client::later::SessionId;
+use hivemind_client::SessionId;
 use hivemind_sections::catalog::{OutsideNode, ServiceEntry};
 use hivemind_sections::{CheckState, Health, HealthStatus};
 use serde_json::{Value, json};

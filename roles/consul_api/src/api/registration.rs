@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_client::ClientError;
 use hivemind_sections::catalog::{
     Change, ChangeRequest, CheckKey, CheckSpec, Probe, Redirects, RegistryHost, ServiceEntry,
     Target, UrlProbe,
 };
 use hivemind_sections::{Health, HealthStatus, Url, WhenAllFail};
 use hivemind_types::wire::access::Label;
-use hivemind_types::wire::command::{Outcome};
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use http::{Response, StatusCode};
 use serde_json::{Map, Value, json};

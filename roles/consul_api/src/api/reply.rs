@@ -3,8 +3,7 @@
 use std::fmt::Display;
 
 use bytes::Bytes;
-use hivemind_client::ClientError;
-use hivemind_client::internal::{Refusal as RegionRefusal, Refused as _};
+use hivemind_client::{ClientError, Refusal as RegionRefusal};
 use hivemind_sections::ServiceRequestError;
 use http::header::{CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};

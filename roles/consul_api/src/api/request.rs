@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::ConsulSwitch;
-use hivemind_client::internal::ANONYMOUS_TOKEN_LABEL;
-use hivemind_client::later::{ANONYMOUS, Sender};
-use hivemind_client::{ApiCall, ApiNode, KeyClient, RegionClient, Retry, idempotency_key};
-use hivemind_client::{Consistency, NodeSide as _};
+use hivemind_client::internal::{
+    ANONYMOUS, ANONYMOUS_TOKEN_LABEL, ApiCall, ApiNode, KeyClient, NodeSide as _, Retry, Sender,
+    idempotency_key,
+};
+use hivemind_client::{Consistency, RegionClient};
 use hivemind_sections::{Datacenter, Datacenters};
 use hivemind_types::ids::{NodeId, Seq};
 use hivemind_types::view::View;
@@ -210,7 +211,7 @@ impl<'a> Request<'a> {
                     .clone(),
             ),
         };
-        Retry::of( sender, "", head, &self.body).map_err(Refusal::bad)
+        Retry::of(sender, "", head, &self.body).map_err(Refusal::bad)
     }
 
     pub(super) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {

@@ -1,6 +1,6 @@
 //! The table of all routes. A request reaches a function only through it.
 
-use hivemind_client::BoxFuture;
+use hivemind_client::internal::BoxFuture;
 use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{Change, Target};
 

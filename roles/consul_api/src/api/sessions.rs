@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use hivemind_client::Consistency;
-use hivemind_client::KeyClient;
-use hivemind_client::later::{Entry, Session};
+use hivemind_client::internal::{Entry, KeyClient, Session};
 use hivemind_sections::catalog::names;
 use hivemind_types::ids::NodeName;
 use hivemind_types::view::View;

@@ -1,7 +1,7 @@
 //! `/v1/txn`: transactions over keys.
 
 use data_encoding::BASE64;
-use hivemind_client::later::{Condition, Failure, MAX_STEPS, Step, Transaction, Value};
+use hivemind_client::internal::{Condition, Failure, MAX_STEPS, Step, Transaction, Value};
 use hivemind_types::wire::grants::Right;
 use http::StatusCode;
 use serde_json::json;

@@ -4,9 +4,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use hivemind_base::net::is_local_in_scope;
-use hivemind_types::internal::{ExpectedDuring, ProblemSeverity, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::role::ProblemReporter;
+use hivemind_types::{ExpectedDuring, ProblemSeverity, ProblemSubject, Symptom};
 use tokio::time::{MissedTickBehavior, interval};
 
 use super::Shared;

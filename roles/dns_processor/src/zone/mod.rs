@@ -202,7 +202,7 @@ impl Zone {
             .cloned()
             .chain(conflicts)
             .collect();
-        all.sort_by_key(|rejected| rejected.host);
+        all.sort_by_cached_key(|rejected| rejected.host);
         all
     }
 

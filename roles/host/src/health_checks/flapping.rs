@@ -16,8 +16,8 @@ use hivemind_base::supervisor::Backoff;
 use hivemind_sections::catalog::{HostServices, ServiceEntry, ServiceKey};
 use hivemind_sections::limits::MAX_INSTANCES;
 use hivemind_sections::{HealthStatus, ServiceSelector};
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
+use hivemind_types::{ProblemSubject, Symptom};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 

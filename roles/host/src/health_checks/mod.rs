@@ -22,8 +22,8 @@ use hivemind_sections::catalog::{
     CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
 };
 use hivemind_sections::{Health, HealthStatus, HttpRoutes, ServiceSelector};
-use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
+use hivemind_types::{ExpectedDuring, ProblemSubject, Symptom};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout_at};

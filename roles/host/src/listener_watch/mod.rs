@@ -18,8 +18,8 @@ use hivemind_base::net::{SocketDiag, TcpSocket, is_local_address};
 use hivemind_sections::catalog::{CheckKey, HostServices, ServiceEntry, ServiceKey};
 use hivemind_sections::{HealthStatus, ServiceSelector};
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
+use hivemind_types::{ProblemSubject, Symptom};
 use tokio::time::{Instant, sleep_until};
 
 use self::instance::{Checks, Instance, Sockets};

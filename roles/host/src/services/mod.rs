@@ -25,7 +25,7 @@ use hivemind_sections::catalog::{
     Target,
 };
 use hivemind_sections::{SectionError, ServicesSize};
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use hivemind_types::problem::ProblemKind;
 use tokio::time::{Instant, timeout};
 

@@ -9,9 +9,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::{HostServices, RolloutStage, ServiceEntry, names};
-use hivemind_types::internal::{ProblemSubject, Symptom};
 use hivemind_types::problem::ProblemKind;
+use hivemind_types::wire::codec::drain_owner::DrainOwner;
 use hivemind_types::wire::run::RunId;
+use hivemind_types::{ProblemSubject, Symptom};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -139,7 +140,7 @@ impl RolloutDrains {
             {
                 entry
                     .drain
-                    .get_or_insert_with(|| format!("rollout {}", drain.run));
+                    .get_or_insert_with(|| DrainOwner::encode_rollout(drain.run));
             }
         }
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use hivemind_sections::dns_names::is_in_zone;
 use hivemind_sections::is_server_name_of;
-use hivemind_types::internal::host_list;
+use hivemind_types::host_list;
 
 use crate::claim::{Claim, Standing};
 use crate::data::ProxyData;

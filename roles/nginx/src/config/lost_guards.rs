@@ -2,7 +2,7 @@
 //! its certificate to all its paths.
 
 use hivemind_sections::Guard;
-use hivemind_types::internal::ProblemSeverity;
+use hivemind_types::ProblemSeverity;
 
 use super::ownership::RouteChooser;
 use super::sites::Sites;

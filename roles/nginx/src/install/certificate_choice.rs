@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_sections::{
     AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, why_not_ordered,
 };
-use hivemind_types::internal::{ProblemSeverity, Symptom};
+use hivemind_types::{ProblemSeverity, Symptom};
 
 use super::certificates::{Certificates, FoundCertificate};
 use crate::protections::Protections;

@@ -223,7 +223,7 @@ fn files_of(pattern: PathBuf) -> Vec<PathBuf> {
     }
     // A pattern that hides a rule must not pass for one without a match.
     let mut files = matching_files(&pattern).unwrap_or_else(|_| vec![pattern]);
-    files.sort();
+    files.sort_unstable();
     files
 }
 

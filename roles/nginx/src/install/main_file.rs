@@ -103,7 +103,7 @@ impl MainFile {
         };
         let mut files = matching_files(&pattern)?;
         files.push(file.to_owned());
-        files.sort();
+        files.sort_unstable();
         files.dedup();
         let lines = files.iter().map(|path| {
             format!(

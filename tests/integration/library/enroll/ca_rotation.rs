@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use hivemind_core::ids::Digest256;
 use hivemind_core::wire::command::CA_OVERLAP;
+use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_runtime::CaRotationError;
 
 use super::*;
@@ -157,7 +158,7 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
             assert_eq!(refused_connections(&again), 0);
             let node = again.handle().view().unwrap().node;
             let left = first_voter
-                .propose(Command::Leave {
+                .propose(ControlOperation::Leave {
                     node,
                     reason: LeaveReason::Requested,
                 })
@@ -376,12 +377,12 @@ async fn a_demoted_voter_deletes_the_ca_key_and_gets_it_back_when_promoted() {
     let three = ThreeVoters::new().await;
     let (demoted, folder) = &three.voters[1];
     let node = demoted.handle().view().unwrap().node;
-    propose_and_commit(&three.cluster.voter, Command::RemoveVoter { node }).await;
+    propose_and_commit(&three.cluster.voter, ControlOperation::RemoveVoter { node }).await;
     wait_until("the key is deleted", || {
         read_ca_key(folder.path()).is_none()
     })
     .await;
-    propose_and_commit(&three.cluster.voter, Command::AddVoter { node }).await;
+    propose_and_commit(&three.cluster.voter, ControlOperation::AddVoter { node }).await;
     wait_until("the key is back", || read_ca_key(folder.path()).is_some()).await;
     three.stop().await;
 }
@@ -413,7 +414,7 @@ async fn only_voters_can_rotate_and_retire_the_ca() {
     for node in [view.node, other] {
         let outcome = host
             .handle()
-            .propose(Command::ReportCaKey {
+            .propose(ControlOperation::ReportCaKey {
                 node,
                 authority: Digest256([1; 32]),
             })
@@ -427,7 +428,7 @@ async fn only_voters_can_rotate_and_retire_the_ca() {
         .cluster
         .voter
         .handle()
-        .propose(Command::ReportCaKey {
+        .propose(ControlOperation::ReportCaKey {
             node: other,
             authority: Digest256([1; 32]),
         })

@@ -1,7 +1,7 @@
 //! Generates the reference of the CLI from its help texts.
 
 use clap::{Arg, Command, CommandFactory as _};
-use hivemind_node::cli::Cli;
+use hivemind_cli::Cli;
 use hivemind_test_support::reference_page::assert_up_to_date;
 
 #[test]

@@ -7,7 +7,7 @@ mod source_comments;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_node::settings_file::settings_reference;
+use hivemind_daemon::settings_file::settings_reference;
 use hivemind_test_support::host::{Host, free_port, send};
 use hivemind_test_support::reference_page::assert_up_to_date;
 use hivemind_test_support::wait::until;

@@ -6,7 +6,7 @@ use std::mem::take;
 
 use hivemind_test_support::paths::workspace;
 use hivemind_test_support::reference_page::assert_up_to_date;
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 use hivemind_types::problem::ProblemKind;
 
 /// The headings of the page, each with the file of the parser that lists its keys.

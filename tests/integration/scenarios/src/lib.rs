@@ -19,12 +19,12 @@ use std::time::Duration;
 
 use hivemind_core::ids::{NodeId, NodeName, Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
-use hivemind_records::{Page, Written, requests};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
+use hivemind_records::{Page, Written, requests};
 
 pub use hivemind_sim::cluster::{NodeSpec, ViewsByName};
 pub use hivemind_sim::node::NodeKind;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use hivemind_core::ids::{Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
-use hivemind_sim::RegionRequest;
-use hivemind_records::{Page, Request as _, Written, requests};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::host_config::Section;
+use hivemind_records::{Page, Request as _, Written, requests};
+use hivemind_sim::checkers::RegionRequest;
 use hivemind_sim::cluster::{SimCluster, SimClusterError, SimClusterOptions};
 use hivemind_sim::fault_profile::FaultLevel;
 use hivemind_sim::trace::TraceHash;
@@ -168,14 +168,22 @@ impl ClusterHarness for SimulatedCluster {
 
     fn change_region(&mut self, name: &str, write: requests::Write) -> Written {
         let request = RegionRequest::Change(write.into());
-let reply = self.run("change the region", |cluster| cluster.use_region(name, &request));
-requests::Write::typed_reply(reply.expect("the region accepts the write")).expect("the reply to a write")
-}
+        let reply = self.run("change the region", |cluster| {
+            cluster.use_region(name, &request)
+        });
+        requests::Write::typed_reply(reply.expect("the region accepts the write"))
+            .expect("the reply to a write")
+    }
 
-fn ask_region(&mut self, name: &str, query: requests::Newest) -> Page {
-        let request = RegionRequest::Ask { query: query.into(), is_linearizable: true };
-let reply = self.run("ask the region", |cluster| cluster.use_region(name, &request));
-requests::Newest::typed_reply(reply.expect("the region accepts the query")).expect("a page")
+    fn ask_region(&mut self, name: &str, query: requests::Newest) -> Page {
+        let request = RegionRequest::Ask {
+            query: query.into(),
+            is_linearizable: true,
+        };
+        let reply = self.run("ask the region", |cluster| {
+            cluster.use_region(name, &request)
+        });
+        requests::Newest::typed_reply(reply.expect("the region accepts the query")).expect("a page")
     }
 
     fn views(&self) -> ViewsByName {

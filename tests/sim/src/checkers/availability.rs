@@ -153,7 +153,7 @@ impl AvailabilityChecker {
             | Reply::GroupAnswer(_)
             | Reply::Recovered(_)
             | Reply::ConfirmedAtVoters { .. }
-            | Reply::Problems { .. }
+            | Reply::Problems(_)
             | Reply::Runs(_) => false,
         };
         // The request can succeed if there was a leader for at least half of its time. Members may

@@ -103,11 +103,11 @@ impl EpochFenceChecker {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::frame::{LeaderHeartbeat};
+    use hivemind_core::frame::LeaderHeartbeat;
     use hivemind_core::ids::{BootNonce, Index, NodeId, WriteId};
     use hivemind_core::message::{ConfigsMessage, EventsMessage};
-use hivemind_core::{NodeFrame, NodeMessage};
     use hivemind_core::wire::event::{Event, LogEvent};
+    use hivemind_core::{NodeFrame, NodeMessage};
 
     use super::*;
     use crate::checkers::test_history::{at, history, name};

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::regions::{ReadStart, Region, SubjectFilter};
-use hivemind_records::internal::Query;
+use hivemind_core::regions::{ReadStart, RegionState, SubjectFilter};
+use hivemind_records::Query;
 
 use super::{CheckContext, Invariant, Violation, ask_region, content_of, incomplete_copy};
 use crate::network::Slot;
@@ -109,7 +109,7 @@ pub fn group_by_content(world: &World, voters: &[Slot]) -> Option<Vec<Vec<Slot>>
 }
 
 /// An outvoted replica refuses to read the records that differ.
-fn is_readable(region: &Region) -> bool {
+fn is_readable(region: &RegionState) -> bool {
     region.streams().all(|status| {
         let stream = status.name;
         let filter = SubjectFilter::all();

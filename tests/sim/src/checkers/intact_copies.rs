@@ -9,8 +9,7 @@ use std::sync::Arc;
 
 use hivemind_core::groups::ReplicatedData as _;
 use hivemind_core::machine::region_in;
-use hivemind_core::regions::{GLOBAL, Record, Region, Revision, StreamName};
-use hivemind_records::RegionState;
+use hivemind_core::regions::{GLOBAL, Record, RegionState, Revision, StreamName};
 use hivemind_records::store::{FileBacked as _, FileId, Files, MemoryFiles};
 
 use super::{Invariant, Violation};
@@ -19,7 +18,7 @@ use crate::node::{NodeKind, SimNode};
 use crate::world::World;
 
 /// A clone of a region that reads these files.
-pub(crate) fn opened_on(region: &Region, files: MemoryFiles) -> Region {
+pub(crate) fn opened_on(region: &RegionState, files: MemoryFiles) -> RegionState {
     let mut clone = region.clone();
     clone
         .file_backed_mut()
@@ -28,18 +27,18 @@ pub(crate) fn opened_on(region: &Region, files: MemoryFiles) -> Region {
     clone
 }
 
-pub(crate) fn state_of(region: &Region) -> &RegionState {
+pub(crate) fn state_of(region: &RegionState) -> &RegionState {
     region
         .file_backed()
         .and_then(|data| data.region())
         .expect("it is a region")
 }
 
-fn running_region(node: &SimNode) -> Option<&Region> {
+fn running_region(node: &SimNode) -> Option<&RegionState> {
     node.process.as_ref()?.machine.group_data(GLOBAL)
 }
 
-fn durable_region(node: &SimNode) -> Option<Region> {
+fn durable_region(node: &SimNode) -> Option<RegionState> {
     Some(
         region_in(node.disk.raft_log(GLOBAL)?.snapshot.as_ref()?)
             .expect("a node writes valid snapshots"),
@@ -50,14 +49,14 @@ fn durable_region(node: &SimNode) -> Option<Region> {
 #[derive(Debug)]
 struct Inventory {
     /// The state, with its files as they were written.
-    region: Region,
+    region: RegionState,
     intact: BTreeMap<Revision, (StreamName, Arc<Record>)>,
     has_lifetimes: bool,
 }
 
 impl Inventory {
     /// `files` are those of the node, or a copy with further damage.
-    fn new(region: &Region, node: &SimNode, files: &MemoryFiles) -> Self {
+    fn new(region: &RegionState, node: &SimNode, files: &MemoryFiles) -> Self {
         let readable = files.copy();
         for file in readable.all() {
             readable.set_unreadable(&file.id(), false);
@@ -274,7 +273,7 @@ pub fn incomplete_copy(node: &SimNode) -> Option<String> {
     };
     let written = node.disk.files.copy_without_faults();
     let is_damaged = |id: &FileId| node.disk.files.content(id) != written.content(id);
-    let problem = |region: &Region| {
+    let problem = |region: &RegionState| {
         let region = state_of(region);
         let known = region.damage("global").map(|damage| format!("{damage:?}"));
         let lost = region.losses().map(|loss| format!("{loss:?}"));

@@ -188,7 +188,7 @@ fn response_of(pending: Pending, reply: &Reply, view: Option<&View>) -> Register
             Reply::Published { .. }
             | Reply::NotPublished(_)
             | Reply::Recovered(_)
-            | Reply::Problems { .. }
+            | Reply::Problems(_)
             | Reply::Runs(_)
             | Reply::ConfirmedAtVoters { .. },
         ) => RegisterResponse::Unknown,

@@ -23,13 +23,12 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{
-    NewRecord, ReadStart, Record, Region, Revision, StreamName, SubjectFilter,
+    NewRecord, ReadStart, Record, RegionState, Revision, StreamName, SubjectFilter,
 };
 use hivemind_core::time::Time;
 use hivemind_core::wire::codec;
-use hivemind_records::RevisionSet;
-use hivemind_records::internal::{Operation, Page, Query, Refusal, Reply, Written, released, wire};
 use hivemind_records::store::ReadError;
+use hivemind_records::{Operation, Page, Query, Refusal, Reply, RevisionSet, Written, wire};
 
 pub use self::consumers::ConsumerChecker;
 pub use self::history::RecordHistory;
@@ -139,7 +138,7 @@ impl RegionChecker {
     pub fn voter_applied(
         &mut self,
         at: CheckContext<'_>,
-        region: &Region,
+        region: &RegionState,
         replicas_of: impl Fn(&[u8]) -> Replicas,
     ) -> Result<(), Violation> {
         let recorded = self.history.record(region, at.time, replicas_of);
@@ -553,20 +552,20 @@ fn are_copies(found: &[&Record], expected: &[&Record]) -> bool {
 }
 
 /// Asks a replica of a region. Fails if the replica misses a record that the response needs.
-pub(crate) fn ask(region: &Region, query: &Query) -> Result<RegionReply, ReadError> {
+pub(crate) fn ask(region: &RegionState, query: &Query) -> Result<RegionReply, ReadError> {
     Ok(RegionReply::of_answer(
         query,
         &encoded_answer(region, query)?,
     ))
 }
 
-fn encoded_answer(region: &Region, query: &Query) -> Result<Vec<u8>, ReadError> {
+fn encoded_answer(region: &RegionState, query: &Query) -> Result<Vec<u8>, ReadError> {
     let answer = region.try_answer(&mut query.clone(), false, &Access::FULL)?;
     Ok(answer.expect("a query that must not wait has an answer"))
 }
 
 /// All that must be equal in two whole replicas: the snapshot, and what follows from the indexes.
-pub(crate) fn content_of(region: &Region) -> Vec<u8> {
+pub(crate) fn content_of(region: &RegionState) -> Vec<u8> {
     let mut bytes = Vec::new();
     region.encode_part(&mut Default::default(), usize::MAX, &mut bytes);
     for status in region.streams() {

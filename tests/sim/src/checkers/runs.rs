@@ -11,7 +11,7 @@ use hivemind_core::regions::{Run, RunTable};
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::run::{End, RunSpec, SignedRun, TargetResult, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
-use hivemind_records::internal::Rollouts;
+use hivemind_records::Rollouts;
 
 use super::{CheckContext, Invariant, Violation};
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_core::regions::{GLOBAL, Region, StreamName, SubjectFilter};
+use hivemind_core::regions::{GLOBAL, RegionState, StreamName, SubjectFilter};
 use hivemind_core::wire::timing::Timing;
-use hivemind_records::internal::{Query, Reply};
+use hivemind_records::{Query, Reply};
 
 use super::{Invariant, RegionReply, Violation, ask_region};
 use crate::world::World;
@@ -107,7 +107,7 @@ fn ties(world: &World) -> BTreeSet<String> {
 
 /// The sessions in the most recent replica of the region.
 pub(crate) fn session_ids(world: &World) -> BTreeSet<String> {
-    let list = |region: &Region| {
+    let list = |region: &RegionState| {
         let stream = StreamName::sessions();
         ask_region(
             region,

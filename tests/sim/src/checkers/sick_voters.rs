@@ -9,8 +9,9 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject, SubjectFilter};
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Operation, Query, Reply};
-use hivemind_records::later::{Session, SessionCommand, SessionId, Step, Transaction, Value};
+use hivemind_records::{
+    Operation, Query, Reply, Session, SessionCommand, SessionId, Step, Transaction, Value,
+};
 
 use super::{Invariant, RegionReply, RegionRequest, Violation};
 use crate::network::Slot;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::machine;
 use hivemind_core::time::Time;
-use hivemind_records::internal::Reply;
+use hivemind_records::Reply;
 
 use super::{CheckContext, Invariant, RegionReply, RegionRequest, Violation};
 
@@ -118,7 +118,7 @@ impl TransferChecker {
 #[cfg(test)]
 mod tests {
     use hivemind_core::message::GroupOutcome;
-    use hivemind_records::internal::Operation;
+    use hivemind_records::Operation;
 
     use super::*;
     use crate::checkers::test_history::{at, name};

@@ -1,7 +1,7 @@
 //! Faults that change durable Raft logs.
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::lose_entries_above;
+use hivemind_core::lose_entries_above;
 
 use super::SimDisk;
 use crate::text_change::TextChange;

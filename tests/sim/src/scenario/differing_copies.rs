@@ -9,8 +9,8 @@ mod causes;
 
 use std::time::Duration;
 
+use hivemind_core::ComparisonFinding;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::ComparisonFinding;
 use hivemind_core::regions::GLOBAL;
 use memchr::memmem;
 

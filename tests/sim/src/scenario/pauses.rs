@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::timing::Timing;
-use hivemind_records::internal::Operation;
-use hivemind_records::later::{MemberTie, Session, SessionCommand, SessionId};
+use hivemind_records::{MemberTie, Operation, Session, SessionCommand, SessionId};
 
 use super::ScenarioRun;
 use crate::checkers::{Invariant, RegionRequest, ShortFaultChecker, Violation, session_ids};

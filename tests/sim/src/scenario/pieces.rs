@@ -9,8 +9,9 @@ use hivemind_core::machine::Reply;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::regions::{Revision, StreamConfig, StreamName, Subject};
 use hivemind_core::time::{Time, Timestamp};
-use hivemind_records::internal::{ChunkSize, Operation, Piece, Request as _, requests, wire};
-use hivemind_records::later::{QueuedBatch, QueuedEvent};
+use hivemind_records::{
+    ChunkSize, Operation, Piece, QueuedBatch, QueuedEvent, Request as _, requests, wire,
+};
 
 use super::{POLL_INTERVAL, ScenarioRun};
 use crate::checkers::{ChunkChecker, Invariant, RegionRequest, Violation};

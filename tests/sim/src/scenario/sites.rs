@@ -225,7 +225,7 @@ impl ScenarioRun<'_> {
     fn refuse_for_version(&mut self, ship: &ServedSite) -> Result<(), Violation> {
         let voters = self.voters();
         self.world.cut_site_of(ship.server, true);
-        self.restart_without(ship, Some(NEXT_FEATURE))?;
+        self.restart_without(ship, &[NEXT_FEATURE])?;
         self.world.propose(
             voters[0],
             ControlOperation::EnableFeature {
@@ -247,18 +247,18 @@ impl ScenarioRun<'_> {
                 .flat_map(|process| process.machine.status().problems)
                 .any(|problem| problem.finding.kind == ProblemKind::NotAdmitted)
         })?;
-        self.restart_without(ship, None)?;
+        self.restart_without(ship, &[])?;
         self.run_for(ROUND)
     }
 
     fn restart_without(
         &mut self,
         site: &ServedSite,
-        feature: Option<&'static str>,
+        features: &'static [&'static str],
     ) -> Result<(), Violation> {
         for &slot in site.hosts.iter().chain([&site.server]) {
             self.world.kill_with_intact_spare(slot);
-            self.world.set_missing_feature(slot, feature);
+            self.world.set_missing_features(slot, features);
             self.world.start(slot)?;
         }
         Ok(())

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hivemind_core::ids::RequestId;
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject, SubjectFilter};
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{Operation, Query};
+use hivemind_records::{Operation, Query};
 
 use super::{POLL_INTERVAL, ScenarioRun};
 use crate::bandwidth::{MAX_QUEUED_BYTES, SlowLink};

@@ -9,7 +9,7 @@ use hivemind_core::ids::{NodeName, RequestId};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::message::GroupRequest;
-use hivemind_core::regions::{GLOBAL, Region, RunCommand};
+use hivemind_core::regions::{GLOBAL, RegionState, RunCommand};
 use hivemind_core::runs::{AllowRule, Executor, ExecutorOutput, Journal};
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::run::{
@@ -17,7 +17,7 @@ use hivemind_core::wire::run::{
 };
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::{Operation, wire};
 
 use super::{RequestPurpose, SimEvent, World};
 use crate::checkers::{CheckContext, RunChecker, Violation};
@@ -115,7 +115,7 @@ impl World {
         let Some(region) = node
             .process
             .as_ref()
-            .and_then(|process| process.machine.group_data::<Region>(GLOBAL))
+            .and_then(|process| process.machine.group_data::<RegionState>(GLOBAL))
         else {
             return Ok(());
         };

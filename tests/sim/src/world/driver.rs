@@ -303,7 +303,7 @@ impl World {
         while let Some(effect) = process.machine.poll_effect() {
             effects.push(effect);
         }
-        hivemind_core::internal::assert_no_replica_panicked(&process.machine);
+        hivemind_core::assert_no_replica_panicked(&process.machine);
         if self.is_forked {
             effects.retain(|effect| {
                 !matches!(
@@ -699,7 +699,7 @@ fn reply_name(reply: &Reply) -> &'static str {
         Reply::GroupAnswer(_) => "group answer",
         Reply::Recovered(_) => "recovered",
         Reply::ConfirmedAtVoters { .. } => "confirmed at voters",
-        Reply::Problems { .. } => "problems",
+        Reply::Problems(_) => "problems",
         Reply::Runs(_) => "runs",
     }
 }

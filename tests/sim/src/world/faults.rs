@@ -9,8 +9,8 @@ use hivemind_core::frame::{Channel, Header};
 use hivemind_core::ids::{GroupId, NodeId, Position};
 use hivemind_core::machine::Status;
 use hivemind_core::message::{ConfigsMessage, EventsMessage, MembershipMessage};
-use hivemind_core::{NodeFrame, NodeMessage};
 use hivemind_core::time::Time;
+use hivemind_core::{NodeFrame, NodeMessage};
 
 use super::{SimEvent, World};
 use crate::byzantine_member::ByzantineMember;
@@ -492,7 +492,10 @@ impl World {
 /// Returns a message that costs its receiver a response or a check.
 fn flood_message(header: Header, position: Position, number: u32) -> (Channel, NodeMessage) {
     match number % 16 {
-        0 => (Channel::Bulk, NodeMessage::Events(EventsMessage::ResyncRequest)),
+        0 => (
+            Channel::Bulk,
+            NodeMessage::Events(EventsMessage::ResyncRequest),
+        ),
         1..=3 => (
             Channel::Ordered,
             NodeMessage::Events(EventsMessage::Pull { after: position }),

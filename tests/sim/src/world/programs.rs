@@ -1,7 +1,7 @@
 //! Nodes that run a [program](crate::program), and requests to its state machine.
 
 use hivemind_core::ids::{GroupId, RequestId};
-use hivemind_core::internal::is_ready_to_stop;
+use hivemind_core::is_ready_to_stop;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::storage::{RaftWrite, Write};
 use hivemind_core::wire::codec;
@@ -18,14 +18,6 @@ impl World {
         let node = &mut self.nodes[slot.index()];
         assert!(node.process.is_none(), "a process keeps its program");
         node.program = program;
-    }
-
-    /// Chooses whether a node lacks the feature of version 0.1.3, from its next start on.
-    pub fn set_former_release(&mut self, slot: Slot, is_former_release: bool) {
-        self.set_missing_feature(
-            slot,
-            is_former_release.then_some(hivemind_core::wire::feature::V0_1_3),
-        );
     }
 
     /// Lets the faults and checkers of the region apply to the current Raft group of the state

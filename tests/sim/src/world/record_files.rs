@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::MachineInput;
-use hivemind_core::regions::{Region, StreamName};
+use hivemind_core::regions::{RegionState, StreamName};
 use hivemind_core::storage::FileId;
 use hivemind_core::time::Time;
 use hivemind_records::RevisionSet;
@@ -48,13 +48,13 @@ impl World {
 
     /// The region of a running node, for a checker. Its reads meet no faults, because a failed one
     /// would start the repair.
-    pub fn observed_region(&self, slot: Slot) -> Option<Cow<'_, Region>> {
+    pub fn observed_region(&self, slot: Slot) -> Option<Cow<'_, RegionState>> {
         let node = &self.nodes[slot.index()];
         let region = node
             .process
             .as_ref()?
             .machine
-            .group_data::<Region>(self.region)?;
+            .group_data::<RegionState>(self.region)?;
         Some(self.shared.observe(region, &node.disk))
     }
 

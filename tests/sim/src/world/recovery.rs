@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use hivemind_core::ids::{Index, NodeId, WriteId};
 use hivemind_core::machine::{Backup, InputAnswer, MachineInput};
-use hivemind_core::regions::Region;
+use hivemind_core::regions::global_group;
 use hivemind_core::storage::{File, FileWriter};
 use hivemind_core::view::View;
 use hivemind_core::wire::grants::Grants;
@@ -112,7 +112,7 @@ impl World {
         let groups: Vec<_> = self
             .shared
             .has_region
-            .then(Region::global)
+            .then(global_group)
             .into_iter()
             .collect();
         let restored = backup.decode().and_then(|decoded| {

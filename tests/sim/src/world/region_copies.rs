@@ -5,11 +5,11 @@ mod comparisons;
 use bytes::Bytes;
 use hivemind_core::ids::{GroupId, RequestId};
 use hivemind_core::machine::{HostCopies, InputAnswer, MachineInput};
-use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, Region, StreamName, Subject};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, RegionState, StreamName, Subject};
 use hivemind_core::storage::{RaftWrite, Write};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{Operation, wire};
+use hivemind_records::{Operation, wire};
 
 use super::{RequestPurpose, World};
 use crate::checkers::{CheckContext, Violation};
@@ -76,7 +76,7 @@ impl World {
                     node.process
                         .as_ref()?
                         .machine
-                        .group_data::<Region>(group)?
+                        .group_data::<RegionState>(group)?
                         .revision()
                         .0,
                 )

@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::{Index, NodeId, RequestId};
-use hivemind_core::internal::{AppliedState, applied_state};
 use hivemind_core::machine::{MachineInput, Reply};
-use hivemind_core::regions::{ConsumerStatus, GLOBAL, Region, Revision, StreamName, Subject};
+use hivemind_core::regions::{ConsumerStatus, GLOBAL, RegionState, Revision, StreamName, Subject};
 use hivemind_core::time::Time;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_core::wire::region::RegionName;
-use hivemind_records::internal::{self, Query, wire};
+use hivemind_core::{AppliedState, applied_state};
+use hivemind_records::{Query, wire};
 
 use super::{RequestPurpose, World};
 use crate::checkers::{
@@ -215,7 +215,7 @@ impl World {
     }
 
     /// Returns the node with the most recent replica of the region.
-    pub fn region_copy(&self) -> Option<(Slot, Cow<'_, Region>)> {
+    pub fn region_copy(&self) -> Option<(Slot, Cow<'_, RegionState>)> {
         let nodes = self.nodes.iter().filter(|node| self.is_in_generation(node));
         let (_, slot) = nodes
             .filter_map(|node| Some((self.region_status(node)?.applied?, node.slot)))
@@ -264,7 +264,7 @@ impl World {
         )
         .ok()?
         {
-            RegionReply::Accepted(internal::Reply::Consumers(consumers)) => consumers
+            RegionReply::Accepted(hivemind_records::Reply::Consumers(consumers)) => consumers
                 .into_iter()
                 .find(|status| status.name == *consumer),
             _ => None,
@@ -294,7 +294,7 @@ impl World {
                 consumer: consumer.clone(),
             },
         ) {
-            Ok(RegionReply::Accepted(internal::Reply::FailedRecords(failed))) => failed,
+            Ok(RegionReply::Accepted(hivemind_records::Reply::FailedRecords(failed))) => failed,
             // The check waits for the repair.
             _ => {
                 self.checkers.regions.consumers = checker;
@@ -307,7 +307,9 @@ impl World {
                 revisions: vec![revision],
             };
             match ask_region(&region, &query) {
-                Ok(RegionReply::Accepted(internal::Reply::Page(page))) => !page.records.is_empty(),
+                Ok(RegionReply::Accepted(hivemind_records::Reply::Page(page))) => {
+                    !page.records.is_empty()
+                }
                 _ => false,
             }
         };
@@ -350,7 +352,7 @@ impl World {
         let region = node
             .process
             .as_ref()
-            .and_then(|process| process.machine.group_data::<Region>(self.region));
+            .and_then(|process| process.machine.group_data::<RegionState>(self.region));
         let Some(region) = region.filter(|region| {
             region.revision() > self.checkers.regions.history.last() && self.is_in_generation(node)
         }) else {

@@ -56,9 +56,9 @@ impl World {
         }
     }
 
-    /// Decides whether the next process of a node lacks a feature of the shared settings.
-    pub fn set_missing_feature(&mut self, slot: Slot, feature: Option<&'static str>) {
-        self.nodes[slot.index()].missing_feature = feature;
+    /// Decides which features of the shared settings the next process of a node lacks.
+    pub fn set_missing_features(&mut self, slot: Slot, features: &'static [&'static str]) {
+        self.nodes[slot.index()].missing_features = features;
     }
 
     /// Cuts or repairs the link of the site in which a node is.

@@ -6,7 +6,7 @@ use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, Revision, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{self, Query, Refusal, Reply};
+use hivemind_records::{Query, Refusal, Reply};
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::region_clients::Connection;
 use hivemind_sim::world::World;
@@ -109,7 +109,7 @@ impl KeyClients {
             _ => (Operation::Get, None),
         };
         let request = match record {
-            Some(record) => RegionRequest::Change(internal::Operation::Write {
+            Some(record) => RegionRequest::Change(hivemind_records::Operation::Write {
                 stream,
                 records: [record].into(),
                 author: "simulated".into(),

@@ -7,7 +7,7 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::injected_bug::InjectedBug;
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject};
 use hivemind_core::settings::Settings;
-use hivemind_records::internal::Operation;
+use hivemind_records::Operation;
 use hivemind_sim::checkers::{Invariant, RegionReply, RegionRequest, Violation};
 use hivemind_sim::fault_profile::FaultProfile;
 use hivemind_sim::network::Slot;

@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hivemind_types::ShipInterest;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::injected_bug::InjectedBug;
-use hivemind_types::internal::ShipInterest;
 use hivemind_types::time::Time;
 use hivemind_types::wire::host_config::{CompactConfigVersion, HeldConfig};
 

@@ -10,9 +10,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_types::ShipInterest;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, Seq};
-use hivemind_types::internal::ShipInterest;
 use hivemind_types::time::Time;
 use hivemind_types::wire::host_config::CompactConfigVersion;
 use hivemind_types::wire::member_info::MemberInfo;
@@ -105,7 +105,7 @@ impl Configs {
         }
         let due = self.due_peer(cluster, ctx);
         self.ship_sync.ping_peer(ctx);
-        if self.is_following(cluster.state, ctx)  {
+        if self.is_following(cluster.state, ctx) {
             for other in self.subscribers.peers(ctx.node) {
                 ctx.transmit(
                     other,
@@ -235,8 +235,7 @@ impl Configs {
         ctx: &Context<'_>,
     ) -> Option<BTreeMap<NodeId, u64>> {
         let own = state.member(ctx.node)?;
-        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) 
-        {
+        if !own.is_aboard() || self.subscribers.is_on_this_side(peer) {
             return None;
         }
         self.used_parts

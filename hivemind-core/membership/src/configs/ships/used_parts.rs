@@ -6,11 +6,10 @@ use std::sync::Arc;
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{ShipInterest, UsedPart};
-use hivemind_types::keys;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::host_config::{ConfigVersion, HostConfig, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
+use hivemind_types::{ShipInterest, UsedPart, keys};
 
 use crate::configs::store::ConfigStore;
 

@@ -38,12 +38,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::cluster_state::{ClusterState, Neighborhood};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::ControlSettings;
 use hivemind_types::time::{Time, Timestamp};
+use hivemind_types::wire::command::Outcome;
 
 use super::outages::Outages;
 use crate::context::Context;
@@ -497,7 +497,7 @@ impl FailureReports {
             .filter(|(_, report)| view.now.since(report.since) >= settings.failure_report_window)
             .count();
         let site = state.site_of(suspect);
-// If only other sites report it, the link between the sites may have failed instead.
+        // If only other sites report it, the link between the sites may have failed instead.
         if site.is_some() && counted.iter().all(|(node, _)| state.site_of(*node) != site) {
             return None;
         }

@@ -44,7 +44,9 @@ pub(super) fn next_step(state: &ReplicatedState) -> Vec<ControlOperation> {
     let mut operations = Vec::new();
     for feature in GATED.map(FeatureName::known) {
         if cluster.is_held(&feature) {
-            operations.push(ControlOperation::ReleaseFeature { feature: feature.clone() });
+            operations.push(ControlOperation::ReleaseFeature {
+                feature: feature.clone(),
+            });
         }
         if !cluster.features().contains(&feature) {
             operations.push(ControlOperation::EnableFeature { feature });
@@ -54,7 +56,12 @@ pub(super) fn next_step(state: &ReplicatedState) -> Vec<ControlOperation> {
 }
 
 fn has_features(member: &MemberInfo) -> bool {
-    member.features.iter().filter(|feature| feature.is_gated()).count() == GATED.len()
+    member
+        .features
+        .iter()
+        .filter(|feature| feature.is_gated())
+        .count()
+        == GATED.len()
 }
 
 /// A member gets the neighborhood of its site only if it declares the site once that counts.

@@ -20,8 +20,8 @@ pub(super) struct Maintenance {
     released_ties: Option<ProposalId>,
     forgotten_host: Option<ProposalId>,
     removed_host: Option<ProposalId>,
-/// The last proposal of the current step of the gate.
-gate: Option<ProposalId>,
+    /// The last proposal of the current step of the gate.
+    gate: Option<ProposalId>,
 }
 
 impl Maintenance {
@@ -67,15 +67,19 @@ impl Maintenance {
                 });
             }
         }
-if !self.gate.is_some_and(|id| group.is_pending(id)) {
-    for command in step_of_gate(group, ctx).unwrap_or_default() {
-        let id = group.next_internal_id(ctx);
-        self.gate = Some(id);
-        due.push(Proposal { id, time: ctx.now.wall, command });
+        if !self.gate.is_some_and(|id| group.is_pending(id)) {
+            for command in step_of_gate(group, ctx).unwrap_or_default() {
+                let id = group.next_internal_id(ctx);
+                self.gate = Some(id);
+                due.push(Proposal {
+                    id,
+                    time: ctx.now.wall,
+                    command,
+                });
+            }
+        }
+        due
     }
-}
-due
-}
 }
 
 fn step_of_gate(group: &ControlGroup, ctx: &Context<'_>) -> Option<Vec<ControlOperation>> {

@@ -26,11 +26,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use hivemind_raft::PendingTimer;
-use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::ids::{GroupId, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::odd_voters;
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 use hivemind_types::wire::region::{RegionInfo, RegionName};

@@ -1,7 +1,7 @@
 //! The leader's checks of a command before it is appended to the log.
 
-use hivemind_types::wire::command::{AllowedProposers, Proposal, Refusal};
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::{AllowedProposers, Proposal, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::site::Location;
 
@@ -36,7 +36,9 @@ pub(super) fn refusal(
             group
                 .state()?
                 .cluster_state
-                .require_features_of(command).err()})
+                .require_features_of(command)
+                .err()
+        })
         .or_else(|| admission_refusal(command, group, ctx))
         .or_else(|| size_refusal(command, group, ctx))
         .or_else(|| (!is_allowed).then_some(Refusal::NotAVoter))
@@ -76,8 +78,11 @@ fn hold_refusal(
     let state = &group.log_tail().final_state(ctx.keys)?.cluster_state;
     // A new member withdraws its site at once if the feature is off. It gets the right neighborhood
     // only when it declares the site again.
-    let enables_sites = matches!(command, ControlOperation::EnableFeature { feature } if feature.names_sites());
-if enables_sites && !state.keeps_sites() && state
+    let enables_sites =
+        matches!(command, ControlOperation::EnableFeature { feature } if feature.names_sites());
+    if enables_sites
+        && !state.keeps_sites()
+        && state
             .members()
             .values()
             .any(|member| member.site().is_some())

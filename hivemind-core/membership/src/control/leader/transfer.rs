@@ -5,9 +5,9 @@
 //! proposals.
 
 use hivemind_raft::StateMachine;
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::{Outcome, Refusal};
 
 use crate::context::Context;
 use crate::control::ControlGroup;
@@ -138,11 +138,9 @@ impl TransferRequest {
                     _ => Outcome::OutcomeUnknown,
                 })
             }
-            Some(_) if is_still_leader => {
-                Some(Outcome::Refused(Refusal::TransferFailed {
-                    node: started.target,
-                }))
-            }
+            Some(_) if is_still_leader => Some(Outcome::Refused(Refusal::TransferFailed {
+                node: started.target,
+            })),
             Some(_) | None if self.deadline <= ctx.now.time => Some(Outcome::OutcomeUnknown),
             Some(_) | None => None,
         }
@@ -168,14 +166,10 @@ pub(super) fn choose_target(
     let is_ready = |node: NodeId| reachable.contains(&node) && group.has_caught_up(node);
     let time = group.log_time(ctx);
     match requested {
-        Some(node) if cluster_state.member(node).is_none() => {
-            Err(Refusal::NotAMember { node })
-        }
+        Some(node) if cluster_state.member(node).is_none() => Err(Refusal::NotAMember { node }),
         Some(node) if node == group.node() => Err(Refusal::AlreadyLeader { node }),
         Some(node) if !stays(node) => Err(Refusal::NotVoting { node }),
-        Some(node) if cluster_state.is_restarting(node, time) => {
-            Err(Refusal::Restarting { node })
-        }
+        Some(node) if cluster_state.is_restarting(node, time) => Err(Refusal::Restarting { node }),
         Some(node) if !is_ready(node) => Err(Refusal::NotCaughtUp { node }),
         Some(node) => Ok(node),
         None => {

@@ -191,7 +191,7 @@ impl RegionPlanner<'_> {
             .filter(is_ready)
             .collect();
         // A former voter still has most of the data.
-        candidates.sort_by_key(|node| {
+        candidates.sort_by_cached_key(|node| {
             (
                 !region.leaving.contains(node),
                 load.get(node).copied().unwrap_or_default(),

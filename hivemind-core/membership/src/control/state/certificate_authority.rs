@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{CA_OVERLAP, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Digest256, NodeId};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
+use hivemind_types::wire::command::{CA_OVERLAP, Refusal};
 use hivemind_types::wire::event::Event;
 
 use super::Decision;

@@ -1,7 +1,7 @@
 //! Sets the log clock back, after the wall clocks of the voters were ahead.
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::command::Refusal;
 
 use super::{Decision, ReplicatedState};
 

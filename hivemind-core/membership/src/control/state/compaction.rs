@@ -1,8 +1,8 @@
 //! Decides the command that drops old events and advances the epoch.
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::Index;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::Event;
 
 use super::Decision;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::{ClusterState, KnownCredential};
 use hivemind_types::ids::Digest256;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{
     Credential, CredentialChange, CredentialId, Label, MAX_CREDENTIALS, Right,
 };
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::credential_terms::{
     CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_KEPT_SECRETS, MAX_LIFETIME, Period,
 };
@@ -235,10 +235,7 @@ fn replace_terms(
 }
 
 /// A credential that can have terms. The hold on a feature cannot.
-fn find(
-    cluster_state: &ClusterState,
-    id: CredentialId,
-) -> Result<KnownCredential<'_>, Refusal> {
+fn find(cluster_state: &ClusterState, id: CredentialId) -> Result<KnownCredential<'_>, Refusal> {
     let known = cluster_state.credential_table().get(id);
     known
         .filter(|known| held_feature(id, known.credential).is_none())
@@ -254,10 +251,7 @@ fn period(start: Timestamp, length: Duration) -> Result<Period, Refusal> {
     Ok(Period::new(start, length))
 }
 
-fn require_new_secret(
-    cluster_state: &ClusterState,
-    hash: &Digest256,
-) -> Result<(), Refusal> {
+fn require_new_secret(cluster_state: &ClusterState, hash: &Digest256) -> Result<(), Refusal> {
     if *hash == Digest256::default()
         || cluster_state
             .credential_table()

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeName;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{FeatureName, MAX_FEATURES, MAX_LACKING};
 

@@ -1,10 +1,10 @@
 //! Decides the command with which an enrolled node joins the cluster.
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::keys::{Keys, Purpose};
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::member_info::{
     JoinRequest, MAX_ADDRESSES, MAX_ROLES, MemberInfo, RoleSpec, SignedJoin,
@@ -62,10 +62,7 @@ impl JoinGrants {
 ///
 /// # Errors
 /// [`Refusal::Invalid`]. The joining node is at fault.
-pub(in crate::control) fn validate_join(
-    join: &SignedJoin,
-    keys: &dyn Keys,
-) -> Result<(), Refusal> {
+pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> Result<(), Refusal> {
     let request = &join.request;
     if request.addresses.len() > MAX_ADDRESSES {
         return invalid(format!(
@@ -87,7 +84,7 @@ pub(in crate::control) fn validate_join(
 /// # Errors
 /// [`Refusal::Invalid`]. The node is at fault.
 pub(super) fn validate_roles(roles: &[RoleSpec]) -> Result<(), Refusal> {
-    if !hivemind_types::internal::fit_one_host(roles.iter().map(|role| &role.name)) {
+    if !hivemind_types::wire::member_info::fit_one_host(roles.iter().map(|role| &role.name)) {
         return invalid(format!(
             "a host has at most {MAX_ROLES} regions and {MAX_ROLES} roles; move some to another host"
         ));

@@ -1,9 +1,9 @@
 //! Decides the command that ends a membership.
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
 use hivemind_types::wire::member_info::MemberInfo;
 

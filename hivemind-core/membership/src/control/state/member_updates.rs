@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{MAX_RESTART_GRACE, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::command::{MAX_RESTART_GRACE, Refusal};
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature::{FeatureName};
+use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::member_info::{MAX_ADDRESSES, MemberInfo, RoleSpec};
 use hivemind_types::wire::site::HostDatacenter;
 

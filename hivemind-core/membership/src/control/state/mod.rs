@@ -29,13 +29,13 @@ pub(super) mod stored_events;
 mod timing;
 pub(super) mod voters;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, ProposalId};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::AdmissionPolicy;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::ephemeral::refuse_votes;
 use hivemind_types::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
@@ -348,15 +348,13 @@ impl ReplicatedState {
                 size,
                 group,
                 voters,
-            } => {
-                regions::adopt(
-                    cluster_state,
-                    *node,
-                    (name.clone(), *size),
-                    *group,
-                    voters.clone(),
-                )
-            }
+            } => regions::adopt(
+                cluster_state,
+                *node,
+                (name.clone(), *size),
+                *group,
+                voters.clone(),
+            ),
             ControlOperation::ContinueRegion {
                 node,
                 name,
@@ -374,9 +372,7 @@ impl ReplicatedState {
             ControlOperation::SetTimeAway { site, time } => {
                 return timing::set_time_away(cluster_state, site, *time);
             }
-            ControlOperation::FixTokenSite { id, site } => {
-                admission.fix_token_site(*id, site)
-            }
+            ControlOperation::FixTokenSite { id, site } => admission.fix_token_site(*id, site),
             ControlOperation::FixHostSite { key, site } => {
                 admission.fix_host_site(*key, site.as_ref(), cluster_state)
             }

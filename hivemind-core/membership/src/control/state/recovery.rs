@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{GroupId, NeighborhoodId, NodeId};
 use hivemind_types::time::Timestamp;
@@ -12,6 +11,7 @@ use hivemind_types::wire::access::{
     AdmissionPolicy, EnrollmentInfo, NodePermissions, RolePermissions,
 };
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::{Event, VotingStatus};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::recovery::SignedRecovery;

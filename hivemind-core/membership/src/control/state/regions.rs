@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{GroupId, NodeId};
+use hivemind_types::wire::command::Refusal;
 
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::member_info::{ MemberInfo};
+use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::region::{MAX_LEAVING, RegionInfo, RegionName, is_valid_size};
 use hivemind_types::wire::site::SiteName;
 
@@ -71,7 +71,6 @@ pub(super) fn create_with(
     )
 }
 
-
 /// A region without voters.
 pub(super) fn new_region(
     cluster_state: &ClusterState,
@@ -101,9 +100,7 @@ pub(super) fn new_region(
 }
 
 pub(super) fn resize(cluster_state: &ClusterState, name: &RegionName, size: u8) -> Decision {
-    let (group, region) = cluster_state
-        .region(name)
-        .ok_or(Refusal::NoSuchRegion)?;
+    let (group, region) = cluster_state.region(name).ok_or(Refusal::NoSuchRegion)?;
     if !is_valid_size(size) {
         return Err(Refusal::RegionSize);
     }
@@ -126,9 +123,7 @@ pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decisio
     if name.is_global() {
         return invalid("the region global cannot be deleted; delete its streams".into());
     }
-    let (group, region) = cluster_state
-        .region(name)
-        .ok_or(Refusal::NoSuchRegion)?;
+    let (group, region) = cluster_state.region(name).ok_or(Refusal::NoSuchRegion)?;
     Ok(Some(Event::RegionDeleted {
         group,
         name: name.clone(),

@@ -1,17 +1,15 @@
 //! The replicated state as the state machine of the control plane's Raft group.
 
-use hivemind_raft::{
-    Configuration, LocalStorage, NoCatchUp,  StateMachine, VotingChange,
-};
-use hivemind_types::wire::command::{Outcome, Proposal};
+use hivemind_raft::{Configuration, LocalStorage, NoCatchUp, StateMachine, VotingChange};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{GroupId, Index, NodeId, ProposalId};
-use hivemind_types::internal::{EffectHash, ReadError};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LogEvent};
+use hivemind_types::{EffectHash, ReadError};
 
 use super::state_encoder::StateEncoder;
 use super::{ReplicatedState, snapshot_format};
@@ -178,4 +176,3 @@ impl ReplicatedState {
         self.keep_normal_form(logged)
     }
 }
-

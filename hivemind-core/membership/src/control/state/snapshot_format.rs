@@ -21,8 +21,14 @@ pub(super) const MAX_BYTES: usize = 64 << 20;
 /// The version in which a state is written.
 pub(crate) fn version_of(state: &ReplicatedState) -> u8 {
     let state = &state.cluster_state;
-if state.has_rules_of_0_1_3() { return NEWEST_VERSION; }
-if state.keeps_credential_terms() || state.keeps_ties() || state.keeps_absent_hosts() || state.keeps_sites() {
+    if state.has_rules_of_0_1_3() {
+        return NEWEST_VERSION;
+    }
+    if state.keeps_credential_terms()
+        || state.keeps_ties()
+        || state.keeps_absent_hosts()
+        || state.keeps_sites()
+    {
         EXTENDED_VERSION
     } else {
         VERSION

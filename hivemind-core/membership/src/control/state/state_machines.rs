@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::{Event, EventDetail};
 use hivemind_types::wire::region::{MAX_STATE_MACHINES, RegionInfo, RegionName};
 

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NodeId};
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::{Event, EventDetail};
 use hivemind_types::wire::site::SiteName;
 use hivemind_types::wire::timing::{Reboot, Timing};

@@ -14,9 +14,9 @@
 use std::collections::BTreeSet;
 
 use hivemind_raft::{Configuration, VotingChange};
-use hivemind_types::wire::command::{Refusal, VoterOverride};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
+use hivemind_types::wire::command::{Refusal, VoterOverride};
 use hivemind_types::wire::event::{Event, VotingStatus};
 use hivemind_types::wire::imbl_serde;
 use hivemind_types::wire::member_info::MemberInfo;

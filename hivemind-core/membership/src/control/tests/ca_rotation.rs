@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
-use hivemind_types::wire::command::{CA_OVERLAP, Outcome, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, NextCa};
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{CA_OVERLAP, Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 

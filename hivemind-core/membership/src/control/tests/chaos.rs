@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::keys::hash;
 use hivemind_types::rng::Rng;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::{seeds, share};
+use hivemind_types::wire::command::Outcome;
 
 use super::network::{Network, V1, key_of, request, signed};
 

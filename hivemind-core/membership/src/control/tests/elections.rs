@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use hivemind_raft::VotingChange;
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{GroupId, Index, NodeId};
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::event::VotingStatus;
 
 use super::network::{Network, V1, V2, V3, request, signed};
@@ -72,10 +72,7 @@ fn a_member_outside_the_group_gets_the_outcome_as_a_message() {
     };
     net.deliver(V2, V1, ControlGroupMessage::Forward(proposal.clone()));
     net.run(Duration::from_millis(50));
-    assert!(matches!(
-        net.outcome(id),
-        Some(Outcome::Committed { .. })
-    ));
+    assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));
     let events = net.node(V1).events.len();
     net.deliver(V2, V1, ControlGroupMessage::Forward(proposal));
     net.run(Duration::from_millis(50));

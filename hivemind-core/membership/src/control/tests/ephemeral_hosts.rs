@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::{NodeId, NodeName};
 use hivemind_types::keys::Keys as _;
 use hivemind_types::wire::access::{AdmissionPolicy, Enrollment, Label, NodePermissions};
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 use hivemind_types::wire::feature;
@@ -128,10 +128,7 @@ fn only_the_same_token_takes_over_a_name_and_only_after_its_sessions() {
                 name: name()
             })
         );
-        assert_eq!(
-            state.refusal(join_request("a", 1)),
-            Refusal::NotEnrolled
-        );
+        assert_eq!(state.refusal(join_request("a", 1)), Refusal::NotEnrolled);
         assert!(state.replicated.admission.revoked_keys.is_empty());
         assert_eq!(
             snapshot_format::decode(&encode_snapshot(state.replicated.clone(), 1).data).unwrap(),
@@ -201,10 +198,7 @@ fn a_host_that_leaves_gives_its_use_back_and_leaves_nothing_behind() {
             && ephemeral.vacated_names.is_empty()
     );
     state.time += 3_600_000;
-    assert_eq!(
-        state.refusal(enroll("t", "a")),
-        Refusal::TokenExpired
-    );
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
 }
 
 #[test]
@@ -273,10 +267,7 @@ fn no_command_gives_an_ephemeral_host_a_vote() {
         }
         for operation in operations {
             assert!(
-                matches!(
-                    state.refusal(operation.clone()),
-                    Refusal::Invalid { .. }
-                ),
+                matches!(state.refusal(operation.clone()), Refusal::Invalid { .. }),
                 "{operation:?}"
             );
         }

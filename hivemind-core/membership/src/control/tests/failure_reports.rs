@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::{BootNonce, NodeId, ProposalId};
 use hivemind_types::settings::Settings;
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 

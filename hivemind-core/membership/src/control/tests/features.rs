@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use hivemind_raft::encode_snapshot;
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, NodeName};
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{self, FeatureName, MAX_FEATURES};
@@ -161,32 +161,6 @@ fn features_are_in_snapshots_and_in_every_scope() {
     );
     let slice = cluster_state.slice_for(V1).unwrap();
     assert_eq!(slice.features(), cluster_state.features(), "in every scope");
-}
-
-#[test]
-fn a_command_is_refused_until_its_feature_is_enabled() {
-    let mut state = open();
-    state.event(supports(V1, &["x"]));
-    let require = |state: &StateHarness, feature| {
-        state
-            .replicated
-            .cluster_state
-            .require_feature(feature)
-            .map_err(Refusal::from)
-    };
-    assert_eq!(
-        require(&state, Some("x")),
-        Err(Refusal::FeatureDisabled {
-            feature: FeatureName::new("x").unwrap()
-        })
-    );
-    assert_eq!(
-        require(&state, None),
-        Ok(()),
-        "every version knows the command"
-    );
-    state.event(on("x"));
-    assert_eq!(require(&state, Some("x")), Ok(()));
 }
 
 #[test]

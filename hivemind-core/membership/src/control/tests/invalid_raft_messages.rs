@@ -5,7 +5,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_raft::StateMachine;
 use hivemind_raft::message_validation::{self, Receiver};
-use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::ids::{BootNonce, ClusterId, Digest256, NodeId, NodeName, ProposalId};
 use hivemind_types::keys::Keys as _;
 use hivemind_types::rng::Rng;
@@ -13,6 +12,7 @@ use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Enrollment, SignedEnrollment};
+use hivemind_types::wire::command::{Outcome, Proposal, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use protobuf::Message as _;
 use raft::eraftpb::{ConfState, Entry, EntryType, Message, MessageType, Snapshot};
@@ -323,10 +323,7 @@ fn an_enrollment_with_an_unknown_token_never_enters_the_log() {
     let signed = SignedEnrollment::new(enrollment, &token, &FakeKeys(key_of("stranger")));
     let outcome = net.propose_and_wait(V2, ControlOperation::Enroll(signed.into()));
     assert!(
-        matches!(
-            outcome,
-            Outcome::Refused(Refusal::NoSuchToken)
-        ),
+        matches!(outcome, Outcome::Refused(Refusal::NoSuchToken)),
         "{outcome:?}"
     );
     assert_eq!(

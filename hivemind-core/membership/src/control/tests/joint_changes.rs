@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
@@ -158,10 +158,7 @@ fn a_leaving_leader_is_replaced_by_the_new_leader() {
             reason: LeaveReason::Requested,
         },
     );
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     let leader = net.leader().unwrap();
     assert_eq!(
         (net.voters(leader), leader == V1),
@@ -182,10 +179,7 @@ fn a_leave_waits_for_a_replacement_for_a_limited_time() {
             reason: LeaveReason::Requested,
         },
     );
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     assert_eq!(net.voters(V1), [V1, V2], "there was no replacement");
     assert!(net.now.since(begin) >= net.settings.raft.proposal_timeout / 2);
 }

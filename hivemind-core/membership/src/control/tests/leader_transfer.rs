@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::network::{Network, V1, V2, V3, V4};
@@ -23,10 +23,7 @@ fn any_voter_accepts_a_transfer_request() {
     let mut net = of(3);
     for (asked, target) in [(V1, V3), (V1, V2), (V3, V1), (V1, V2)] {
         let outcome = net.propose_and_wait(asked, lead(target));
-        assert!(
-            matches!(outcome, Outcome::Committed { .. }),
-            "{outcome:?}"
-        );
+        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         assert_eq!(net.leader(), Some(target));
         net.run(Duration::from_secs(1));
         assert_eq!(net.leader(), Some(target), "it stays");
@@ -38,10 +35,7 @@ fn a_newly_elected_leader_can_transfer_leadership() {
     let mut net = of(3);
     for target in [V2, V3, V1, V3] {
         let outcome = net.propose_and_wait(V1, lead(target));
-        assert!(
-            matches!(outcome, Outcome::Committed { .. }),
-            "{outcome:?}"
-        );
+        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         assert_eq!(net.leader(), Some(target));
     }
 }
@@ -52,10 +46,7 @@ fn without_a_target_a_reachable_voter_becomes_the_leader() {
     net.crash(V2);
     net.run(Duration::from_secs(5));
     let outcome = net.propose_and_wait(V1, ControlOperation::TransferLeadership { target: None });
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     assert_eq!(net.leader(), Some(V3));
 }
 
@@ -115,10 +106,7 @@ fn a_transfer_to_a_crashed_voter_fails() {
             grace: Duration::from_secs(9),
         },
     );
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
 #[test]
@@ -139,8 +127,5 @@ fn without_a_leader_a_transfer_is_refused() {
     net.run(Duration::from_secs(8));
     let id = net.propose(V3, lead(V3));
     net.run(Duration::from_secs(8));
-    assert_eq!(
-        net.outcome(id),
-        Some(&Outcome::Refused(Refusal::Degraded))
-    );
+    assert_eq!(net.outcome(id), Some(&Outcome::Refused(Refusal::Degraded)));
 }

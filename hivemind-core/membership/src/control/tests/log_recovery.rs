@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
+use hivemind_types::wire::command::Outcome;
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState};
 
@@ -18,12 +18,7 @@ use crate::storage::{RaftEntry, RecoveredRaftLog};
 const LONG: Duration = Duration::from_secs(10);
 
 fn recover(node: NodeId, log: &RecoveredRaftLog) -> Result<ControlPlane, RecoverError> {
-    ControlPlane::recover(
-        node,
-        log,
-        1,
-        &mut TestContext::new(node.counter()).ctx(),
-    )
+    ControlPlane::recover(node, log, 1, &mut TestContext::new(node.counter()).ctx())
 }
 
 /// The log of a voter with some entries after its snapshot.

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use hivemind_raft::{StateMachine, VotingChange, encode_snapshot};
-use hivemind_types::wire::command::{MAX_RESTART_GRACE, Outcome, Proposal, Refusal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::{
@@ -11,6 +10,7 @@ use hivemind_types::ids::{
 };
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::AdmissionPolicy;
+use hivemind_types::wire::command::{MAX_RESTART_GRACE, Outcome, Proposal, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 use hivemind_types::wire::member_info::{JoinRequest, MAX_ADDRESSES};
@@ -85,10 +85,7 @@ impl StateHarness {
     /// Applies a command that must succeed, and returns its event.
     pub(super) fn event(&mut self, operation: ControlOperation) -> Option<Event> {
         let (event, outcome) = self.apply(operation);
-        assert!(
-            matches!(outcome, Outcome::Committed { .. }),
-            "{outcome:?}"
-        );
+        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         event
     }
 
@@ -234,10 +231,7 @@ fn a_replayed_join_request_does_not_end_a_later_membership() {
     state.event(signed(replacing(NodeId::new(1, 3), request("a", 7))));
     state.replicated.join_grants.granted = BoundedMap::default();
     for join in recorded {
-        assert_eq!(
-            state.refusal(join),
-            Refusal::StillMember { node: present }
-        );
+        assert_eq!(state.refusal(join), Refusal::StillMember { node: present });
     }
 }
 
@@ -343,10 +337,7 @@ fn an_evicted_key_can_never_join_again() {
         Refusal::Revoked,
         "an old grant does not help"
     );
-    assert_eq!(
-        state.refusal(signed(request("a", 7))),
-        Refusal::Revoked
-    );
+    assert_eq!(state.refusal(signed(request("a", 7))), Refusal::Revoked);
     assert!(state.event(signed(request("b", 8))).is_some());
 }
 
@@ -388,10 +379,7 @@ fn a_restarting_member_does_not_count_as_failed() {
         node: V2,
         grace: Duration::from_secs(10),
     });
-    assert_eq!(
-        state.refusal(failed(V2)),
-        Refusal::Restarting { node: V2 }
-    );
+    assert_eq!(state.refusal(failed(V2)), Refusal::Restarting { node: V2 });
     state.time += 10_000;
     assert!(state.event(failed(V2)).is_some());
 }
@@ -434,10 +422,7 @@ fn the_log_clock_never_goes_back() {
         grace: Duration::from_secs(10),
     });
     state.time = 1;
-    assert_eq!(
-        state.refusal(failed(V2)),
-        Refusal::Restarting { node: V2 }
-    );
+    assert_eq!(state.refusal(failed(V2)), Refusal::Restarting { node: V2 });
     assert!(state.replicated.log_time > Timestamp(1000));
 }
 
@@ -461,10 +446,7 @@ fn older_addresses_never_replace_newer_ones() {
         seq: 9,
         addresses: vec![([127, 0, 0, 1], 2).into(); MAX_ADDRESSES + 1],
     };
-    assert!(matches!(
-        state.refusal(many),
-        Refusal::Invalid { .. }
-    ));
+    assert!(matches!(state.refusal(many), Refusal::Invalid { .. }));
 }
 
 #[test]
@@ -540,10 +522,7 @@ fn an_invalid_configuration_change_is_ignored() {
         "not a member"
     );
     assert!(state.change(V2, VotingStatus::Learner) && state.change(V2, VotingStatus::Voter));
-    assert_eq!(
-        state.refusal(failed(V2)),
-        Refusal::StillVoter { node: V2 }
-    );
+    assert_eq!(state.refusal(failed(V2)), Refusal::StillVoter { node: V2 });
     assert!(state.change(V1, VotingStatus::None));
     assert!(
         !state.change(V2, VotingStatus::None),

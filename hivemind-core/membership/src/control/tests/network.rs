@@ -9,13 +9,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use hivemind_raft::StateMachine;
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::error::UnknownData;
 use hivemind_types::ids::{ClusterId, Index, NodeId, ProposalId};
 use hivemind_types::rng::Rng;
 use hivemind_types::settings::{Settings, odd_voters};
 use hivemind_types::time::Time;
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::event::LogEvent;
 
 use super::golden_scripts::{describe_membership_message, describe_message, describe_output};

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
 use hivemind_types::testing::seeds::seeds;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason, VotingStatus};
 
@@ -226,10 +226,7 @@ fn a_repeated_proposal_reaches_the_new_leader() {
     net.until(Duration::from_secs(1), "an outcome", |net| {
         net.outcome(id).is_some()
     });
-    assert!(matches!(
-        net.outcome(id),
-        Some(Outcome::Committed { .. })
-    ));
+    assert!(matches!(net.outcome(id), Some(Outcome::Committed { .. })));
 }
 
 #[test]
@@ -262,10 +259,7 @@ fn the_replicated_state_has_a_maximum_size() {
         reason: LeaveReason::Requested,
     };
     assert!(
-        matches!(
-            net.propose_and_wait(V1, leave),
-            Outcome::Committed { .. }
-        ),
+        matches!(net.propose_and_wait(V1, leave), Outcome::Committed { .. }),
         "a full state can still shrink"
     );
 }

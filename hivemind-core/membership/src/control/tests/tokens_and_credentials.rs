@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_raft::encode_snapshot;
-use hivemind_types::wire::command::{AllowedProposers, MAX_TOKEN_TTL, Refusal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{ClusterId, Digest256, Epoch, NodeId, NodeName, PublicKey};
 use hivemind_types::keys::{Keys, hash};
@@ -15,6 +14,7 @@ use hivemind_types::wire::access::{
     RolePermissions, SignedEnrollment, Token,
 };
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{AllowedProposers, MAX_TOKEN_TTL, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{Event, LeaveReason};
 use hivemind_types::wire::feature::{FeatureName, MANY_HOSTS, V0_1_3};
@@ -364,10 +364,7 @@ fn an_expired_token_is_refused_and_deleted() {
     state.event(create("t", token(5)));
     state.event(enroll("t", "a"));
     state.time = LATER.0;
-    assert_eq!(
-        state.refusal(enroll("t", "b")),
-        Refusal::TokenExpired
-    );
+    assert_eq!(state.refusal(enroll("t", "b")), Refusal::TokenExpired);
     state.event(enroll("t", "a"));
     state.event(create("u", token(5)));
     assert_eq!(uses(&state, "t"), None);
@@ -424,15 +421,9 @@ fn an_expired_token_stays_expired_if_the_clock_goes_back() {
     let mut state = enrollment_required();
     state.event(create("t", token(5)));
     state.time = LATER.0;
-    assert_eq!(
-        state.refusal(enroll("t", "a")),
-        Refusal::TokenExpired
-    );
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
     state.time = 2_000;
-    assert_eq!(
-        state.refusal(enroll("t", "a")),
-        Refusal::TokenExpired
-    );
+    assert_eq!(state.refusal(enroll("t", "a")), Refusal::TokenExpired);
 }
 
 #[test]
@@ -450,10 +441,7 @@ fn a_refusal_names_the_missing_permission() {
     );
     let mut voter = enrollment_for("t", "a");
     voter.voter = true;
-    assert_eq!(
-        state.refusal(proven(voter)),
-        Refusal::VoterNotAdmitted
-    );
+    assert_eq!(state.refusal(proven(voter)), Refusal::VoterNotAdmitted);
     let mut many = enrollment_for("t", "a");
     many.roles = vec![role("host", &[], &[]); 17];
     assert!(matches!(
@@ -738,10 +726,7 @@ fn credentials_have_a_limit_and_unique_secrets() {
         id: CredentialId(2),
         credential: same.clone(),
     };
-    assert!(matches!(
-        state.refusal(again),
-        Refusal::Invalid { .. }
-    ));
+    assert!(matches!(state.refusal(again), Refusal::Invalid { .. }));
     let none = Credential {
         hash: Digest256::default(),
         ..same
@@ -819,10 +804,7 @@ fn a_member_gets_a_new_role_only_if_an_operator_permits_it() {
         None,
         "nothing has changed"
     );
-    assert_eq!(
-        state.refusal(update(both, true)),
-        Refusal::VoterNotAdmitted
-    );
+    assert_eq!(state.refusal(update(both, true)), Refusal::VoterNotAdmitted);
     let fewer = ControlOperation::SetPermissions {
         key: member.key,
         permissions: permissions(&["host"], false),

@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LeaveReason;
 use protobuf::Message as _;
@@ -106,10 +106,7 @@ fn a_removed_voter_cannot_disturb_the_group_with_elections() {
             reason: LeaveReason::Requested,
         },
     );
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     let term = net.control(V1).term();
     let own = net.control(V3).term();
     net.cut.clear();

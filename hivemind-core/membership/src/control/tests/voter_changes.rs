@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 
@@ -41,10 +41,7 @@ fn a_member_that_is_not_eligible_never_votes() {
 fn a_voter_that_leaves_is_demoted_first() {
     let mut net = Network::of(1, 4, settings(3));
     let outcome = net.propose_and_wait(V2, leave(V3));
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     net.until(LONG, "v4 replaces v3", |net| net.voters(V1) == [V1, V2, V4]);
     assert!(net.cluster_state(V1).member(V3).is_none());
     assert!(net.node(V3).removed);
@@ -54,10 +51,7 @@ fn a_voter_that_leaves_is_demoted_first() {
 fn a_leaving_leader_transfers_leadership_first() {
     let mut net = Network::of_voters(1, 3);
     let outcome = net.propose_and_wait(V1, leave(V1));
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     let leader = net.leader().unwrap();
     assert!(leader != V1 && net.cluster_state(leader).member(V1).is_none());
 }
@@ -77,10 +71,7 @@ fn the_last_voter_cannot_leave() {
 fn the_last_voter_can_leave_if_a_replacement_exists() {
     let mut net = Network::of(1, 2, settings(1));
     let outcome = net.propose_and_wait(V1, leave(V1));
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     net.until(LONG, "v2 is the leader", |net| net.leader() == Some(V2));
     net.until(LONG, "v1 is no longer a member", |net| {
         net.cluster_state(V2).member(V1).is_none()

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_raft::StateMachine;
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::settings::Settings;
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::{LeaveReason, VotingStatus};
 
@@ -120,9 +120,6 @@ fn a_leaving_only_voter_is_replaced_by_the_learner() {
             reason: LeaveReason::Requested,
         },
     );
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
     assert_eq!((net.leader(), net.voters(V2)), (Some(V2), vec![V2]));
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::ids::NodeId;
 use hivemind_types::settings::Settings;
+use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::network::{Network, V1, V2, V3, V4, request};
@@ -18,10 +18,7 @@ fn of(count: u64) -> Network {
 
 fn commit(net: &mut Network, by: NodeId, operation: ControlOperation) {
     let outcome = net.propose_and_wait(by, operation);
-    assert!(
-        matches!(outcome, Outcome::Committed { .. }),
-        "{outcome:?}"
-    );
+    assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
 }
 
 fn until_vote(net: &mut Network, voters: &[NodeId]) {

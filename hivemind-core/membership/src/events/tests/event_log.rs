@@ -28,10 +28,7 @@ pub(super) fn leader(events: &[Event]) -> (EventLog, TestContext) {
 }
 
 pub(super) fn follower() -> (EventLog, TestContext) {
-    (
-        EventLog::new(bootstrap(), 64 << 10),
-        TestContext::new(2),
-    )
+    (EventLog::new(bootstrap(), 64 << 10), TestContext::new(2))
 }
 
 pub(super) fn joins(first: u64, last: u64) -> Vec<Event> {

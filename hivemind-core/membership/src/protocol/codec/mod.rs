@@ -12,12 +12,11 @@
 mod tests;
 
 use bytes::Bytes;
+use hivemind_types::decode_room;
 use hivemind_types::error::WireError;
 use hivemind_types::ids::{GroupId, Index, NeighborhoodId, ProposalId};
-use hivemind_types::internal::decode_room;
 use hivemind_types::wire::codec;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
 
 use crate::protocol::frame::STREAM_LIMIT;
 use crate::protocol::message::{GroupMessage, MembershipMessage};

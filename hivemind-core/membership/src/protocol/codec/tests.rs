@@ -10,7 +10,6 @@ use hivemind_types::wire::control_operation::ControlOperation;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-
 use crate::fixture::cluster_state;
 
 use crate::protocol::node_message::channel::{Request, Response};
@@ -28,17 +27,6 @@ fn misplaced_variants<T: Serialize + DeserializeOwned + PartialEq>() -> Vec<Stri
         .into_iter()
         .filter(|(_, value)| decode(&codec::encode(value)).as_ref() != Ok(value));
     misplaced.map(|(name, _)| name).collect()
-}
-
-    Released: Serialize + DeserializeOwned,
->() {
-    let state = cluster_state();
-    let format = || Format::with_cluster_state("enum", 1_u8, &state);
-    let released = format().with::<Released>("Enum").text();
-    let mut differences = format().with::<Open>("Enum").differences(&released);
-    differences.retain(|difference| !difference.starts_with("new"));
-    assert_eq!(differences, [""; 0]);
-    assert_eq!(misplaced_variants::<Open>(), [""; 0]);
 }
 
 fn assert_bytes<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T, bytes: &[u8]) {
@@ -120,7 +108,6 @@ fn each_disguised_message_keeps_its_released_bytes() {
     ];
     for (message, bytes) in cases {
         assert_bytes(&message, bytes);
-        
     }
 }
 
@@ -130,6 +117,3 @@ fn a_disguise_with_malformed_content_is_an_error_but_a_real_query_may_have_any()
     assert_eq!(query(0), Err(WireError::Malformed));
     assert!(matches!(query(1), Ok(NodeMessage::Group { .. })));
 }
-
-
-

@@ -1,8 +1,8 @@
 //! How a voter of the cluster fetches the backup of one region from a host, in chunks. It needs the
 //! feature `v0-1-3`.
 
+use hivemind_types::Piece;
 use hivemind_types::ids::{GroupId, NodeId};
-use hivemind_types::internal::Piece;
 use serde::{Deserialize, Serialize};
 
 /// Identifies one transfer of a backup.

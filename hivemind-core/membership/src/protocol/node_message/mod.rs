@@ -15,9 +15,9 @@ mod suspects;
 pub mod symptoms;
 
 use bytes::Bytes;
-use hivemind_types::wire::command::{Outcome};
 use hivemind_types::error::WireError;
 use hivemind_types::ids::{GroupId, ProposalId};
+use hivemind_types::wire::command::Outcome;
 use hivemind_types::wire::control_operation::ControlOperation;
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,8 @@
 //! The messages with which a ship gets only what it uses. They need the feature `v0-1-3`.
 
+use hivemind_types::ShipInterest;
 use hivemind_types::cluster_state::NodeIdSet;
 use hivemind_types::ids::{Index, NodeId, Seq};
-use hivemind_types::internal::ShipInterest;
 use hivemind_types::wire::host_config::CompactConfigVersion;
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,9 @@
 //! The problems of members, with their ids, subjects and severities.
 
 use hivemind_types::ids::NodeId;
-use hivemind_types::internal::{ProblemList, Symptom};
 use hivemind_types::problem::Problem;
 use hivemind_types::time::Timestamp;
+use hivemind_types::{ProblemList, Symptom};
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::message::ProblemsMessage;

@@ -8,7 +8,7 @@ pub(crate) mod problem_hooks;
 pub(crate) mod protection;
 pub(crate) mod stream_access;
 
-use hivemind_types::internal::GroupOutcome;
+use hivemind_types::GroupOutcome;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::run::RunFile;
 
@@ -152,7 +152,7 @@ impl<'a> Admission<'a> {
         let streams = &self.data.streams;
         let access = self.access;
         if operation.rules() > streams.rules() {
-return Err(GroupOutcome::Invalid);
+            return Err(GroupOutcome::Invalid);
         }
         consul_switch::check_operation(operation, access).map_err(denied)?;
         check_stream_access(streams, operation, access).map_err(denied)?;
@@ -217,7 +217,7 @@ return Err(GroupOutcome::Invalid);
             Operation::SaveAnswer { request, .. } => {
                 request.check_answer_access(access).map_err(denied)
             }
-            
+
             Operation::ConfigureConsumer {
                 stream, consumer, ..
             }

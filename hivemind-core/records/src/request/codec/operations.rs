@@ -48,8 +48,20 @@ table! {
 /// `None` for a step, and for an operation that has its number in its declaration.
 pub(in crate::request) fn encode(operation: &Operation) -> Option<Vec<u8>> {
     Some(match operation {
-        Operation::Write { stream, records, author, batch } => plain(WRITE, (stream, records.as_slice(), author.as_str(), batch)),
-        Operation::Fetch { stream, consumer, reader, settled, max, with_records } => {
+        Operation::Write {
+            stream,
+            records,
+            author,
+            batch,
+        } => plain(WRITE, (stream, records.as_slice(), author.as_str(), batch)),
+        Operation::Fetch {
+            stream,
+            consumer,
+            reader,
+            settled,
+            max,
+            with_records,
+        } => {
             let fields = (stream, consumer, reader, settled, max);
             if *with_records {
                 marked(4, (FETCH, fields))
@@ -63,7 +75,11 @@ pub(in crate::request) fn encode(operation: &Operation) -> Option<Vec<u8>> {
             Rules::Records3 => marked(8, ()),
             Rules::First | Rules::Jobs => return None,
         },
-        Operation::Session { command, author, owner } => match owner {
+        Operation::Session {
+            command,
+            author,
+            owner,
+        } => match owner {
             None => marked(6, (command, author)),
             Some(owner) => marked(13, (command, author, owner)),
         },
@@ -77,17 +93,32 @@ pub fn encode_step(step: &RequestStep, answer: Option<&Bytes>, command: &Bytes) 
 }
 
 /// `in_step` decodes the operation in a step.
-pub(in crate::request) fn decode(bytes: &[u8], in_step: fn(&[u8]) -> Option<Operation>) -> Option<Operation> {
+pub(in crate::request) fn decode(
+    bytes: &[u8],
+    in_step: fn(&[u8]) -> Option<Operation>,
+) -> Option<Operation> {
     let (is_marked, bytes) = match bytes {
         [MARKER, rest @ ..] => (true, rest),
         _ => (false, bytes),
     };
     let begin = |rules| fields_of(bytes).map(|()| Operation::BeginRules { rules });
-    let fetch = |(stream, consumer, reader, settled, max)| Operation::Fetch { stream, consumer, reader, settled, max, with_records: is_marked };
+    let fetch = |(stream, consumer, reader, settled, max)| Operation::Fetch {
+        stream,
+        consumer,
+        reader,
+        settled,
+        max,
+        with_records: is_marked,
+    };
     match (is_marked, u8::try_from(number_of(bytes)?).ok()?) {
         (false, WRITE) => {
             let (stream, records, author, batch): (_, Vec<_>, Arc<str>, _) = fields_of(bytes)?;
-            Some(Operation::Write { stream, records: records.into(), author: author.into(), batch })
+            Some(Operation::Write {
+                stream,
+                records: records.into(),
+                author: author.into(),
+                batch,
+            })
         }
         (false, FETCH) => fields_of(bytes).map(fetch),
         (false, _) => decode_plain(bytes),
@@ -98,12 +129,24 @@ pub(in crate::request) fn decode(bytes: &[u8], in_step: fn(&[u8]) -> Option<Oper
             let (inner, fields): (u32, _) = fields_of(bytes)?;
             (inner == u32::from(FETCH)).then(|| fetch(fields))
         }
-        (true, 6) => fields_of(bytes).map(|(command, author)| Operation::Session { command, author, owner: None }),
-        (true, 13) => fields_of(bytes).map(|(command, author, owner)| Operation::Session { command, author, owner: Some(owner) }),
+        (true, 6) => fields_of(bytes).map(|(command, author)| Operation::Session {
+            command,
+            author,
+            owner: None,
+        }),
+        (true, 13) => fields_of(bytes).map(|(command, author, owner)| Operation::Session {
+            command,
+            author,
+            owner: Some(owner),
+        }),
         (true, ONCE) => {
             let (step, answer, command): (_, _, Bytes) = fields_of(bytes)?;
             let operation = Box::new(in_step(&command)?);
-            Some(Operation::Once { step, answer, operation })
+            Some(Operation::Once {
+                step,
+                answer,
+                operation,
+            })
         }
         (true, _) => decode_marked(bytes),
     }

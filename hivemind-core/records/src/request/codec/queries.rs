@@ -73,13 +73,23 @@ const RUNS: u8 = 8;
 
 fn about_runs(query: RunQuery) -> Query {
     match query {
-        RunQuery::List { before, filter, limit } => Query::ListRuns { before, filter, limit },
+        RunQuery::List {
+            before,
+            filter,
+            limit,
+        } => Query::ListRuns {
+            before,
+            filter,
+            limit,
+        },
         RunQuery::Run { id, after, wait } => Query::FollowRun { id, after, wait },
     }
 }
 
 fn next<'de, T: Deserialize<'de>, A: SeqAccess<'de>>(parts: &mut A) -> Result<T, A::Error> {
-    parts.next_element()?.ok_or_else(|| Error::custom("a truncated query"))
+    parts
+        .next_element()?
+        .ok_or_else(|| Error::custom("a truncated query"))
 }
 
 struct PlainQuery;
@@ -114,7 +124,9 @@ pub(in crate::request) fn encode(query: &Query) -> Option<Vec<u8>> {
 
 pub(in crate::request) fn decode(bytes: &[u8]) -> Option<Query> {
     match bytes {
-        [MARKER, rest @ ..] if number_of(rest)? == 0 => fields_of(rest).map(|(revision, query)| Query::At { revision, query }),
+        [MARKER, rest @ ..] if number_of(rest)? == 0 => {
+            fields_of(rest).map(|(revision, query)| Query::At { revision, query })
+        }
         [MARKER, rest @ ..] => decode_marked(rest),
         _ => codec::decode::<Query, MAX_COMMAND_BYTES>(bytes).ok(),
     }

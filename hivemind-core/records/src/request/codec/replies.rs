@@ -51,7 +51,22 @@ const HAS_BYTES: &str = "a request of the codec has a reply of the codec";
 pub(in crate::request) fn has_refusal(refusal: &Refusal) -> bool {
     matches!(
         refusal,
-        Refusal::NoSuchStream { .. } | Refusal::StreamExists { .. } | Refusal::OtherKind | Refusal::NoSuchConsumer { .. } | Refusal::Conflict { .. } | Refusal::InvalidSubject { .. } | Refusal::NotATable { .. } | Refusal::TooMany { .. } | Refusal::BodyTooLarge { .. } | Refusal::TooLarge { .. } | Refusal::InvalidDeletion | Refusal::Empty | Refusal::Denied(_) | Refusal::Run(_) | Refusal::LostRecords(_) | Refusal::Forbidden(_)
+        Refusal::NoSuchStream { .. }
+            | Refusal::StreamExists { .. }
+            | Refusal::OtherKind
+            | Refusal::NoSuchConsumer { .. }
+            | Refusal::Conflict { .. }
+            | Refusal::InvalidSubject { .. }
+            | Refusal::NotATable { .. }
+            | Refusal::TooMany { .. }
+            | Refusal::BodyTooLarge { .. }
+            | Refusal::TooLarge { .. }
+            | Refusal::InvalidDeletion
+            | Refusal::Empty
+            | Refusal::Denied(_)
+            | Refusal::Run(_)
+            | Refusal::LostRecords(_)
+            | Refusal::Forbidden(_)
     )
 }
 
@@ -61,7 +76,10 @@ fn disguise(refusal: Refusal) -> Refusal {
         Refusal::Forbidden(reason) => (FORBIDDEN, reason.to_string()),
         other => return other,
     };
-    Refusal::InvalidSubject { text: text.into(), reason }
+    Refusal::InvalidSubject {
+        text: text.into(),
+        reason,
+    }
 }
 
 fn take_refusal(rest: &mut &[u8]) -> Option<Refusal> {
@@ -90,7 +108,12 @@ fn whole(mut bytes: &[u8], take: fn(&mut &[u8]) -> Option<Response>) -> Option<R
 }
 
 fn without_records(fetched: &Fetched) -> impl Serialize {
-    (2_u8, &fetched.deliveries, fetched.has_gap, fetched.timeout_ms)
+    (
+        2_u8,
+        &fetched.deliveries,
+        fetched.has_gap,
+        fetched.timeout_ms,
+    )
 }
 
 pub(in crate::request) fn encode_result(result: Response, bytes: &mut Vec<u8>) {
@@ -130,7 +153,12 @@ fn take_result(rest: &mut &[u8]) -> Option<Response> {
         1 => Reply::Written(take(rest)?),
         2 => {
             let (deliveries, has_gap, timeout_ms) = take(rest)?;
-            Reply::Fetched(Fetched { deliveries, records: Vec::new(), has_gap, timeout_ms })
+            Reply::Fetched(Fetched {
+                deliveries,
+                records: Vec::new(),
+                has_gap,
+                timeout_ms,
+            })
         }
         3 => return take_refusal(rest).map(Err),
         _ => return None,
@@ -142,7 +170,10 @@ fn take_result_with_records(rest: &mut &[u8]) -> Option<Response> {
     let result = take_result(rest)?;
     let records = take(rest)?;
     Some(match result {
-        Ok(Reply::Fetched(fetched)) => Ok(Reply::FetchedWithRecords { stream, fetched: Fetched { records, ..fetched } }),
+        Ok(Reply::Fetched(fetched)) => Ok(Reply::FetchedWithRecords {
+            stream,
+            fetched: Fetched { records, ..fetched },
+        }),
         other => other,
     })
 }
@@ -240,7 +271,10 @@ fn take_plain_answer(rest: &mut &[u8]) -> Option<Response> {
         5 => Reply::ReaderSecret(take(rest)?),
         6 => return take_refusal(rest).map(Err),
         7 => Reply::Runs(take(rest)?),
-        8 => Reply::Continue { query: take(rest)?, through: take(rest)? },
+        8 => Reply::Continue {
+            query: take(rest)?,
+            through: take(rest)?,
+        },
         _ => return None,
     }))
 }

@@ -5,8 +5,8 @@
 //! their targets, so nothing here is stored.
 
 use hivemind_types::ids::NodeName;
-use hivemind_types::internal::{Standing, standing_of};
 use hivemind_types::wire::run::{End, RunId, RunSpec, TargetState};
+use hivemind_types::{Standing, standing_of};
 
 use super::RunTable;
 use crate::model::{Run, Target, TurnMark};

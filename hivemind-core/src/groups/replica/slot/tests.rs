@@ -3,18 +3,18 @@
 use std::time::Duration;
 
 use hivemind_membership::fixture::TestContext;
-use hivemind_membership::protocol::message::{GroupMessage};
-use hivemind_membership::protocol::node_message::{NodeMessage};
+use hivemind_membership::protocol::message::GroupMessage;
+use hivemind_membership::protocol::node_message::NodeMessage;
 use hivemind_raft::{Job, map_message};
-use hivemind_records::internal::Operation;
-use hivemind_records::internal::wire::encode_operation;
+use hivemind_records::Operation;
+use hivemind_records::wire::encode_operation;
 use imbl::OrdMap;
 
 use super::*;
 use crate::groups::channel::{Batch, BatchOutcome};
-use crate::regions::{DEFAULT_TABLE, NewRecord, Region, StreamName, Subject};
+use crate::regions::{DEFAULT_TABLE, NewRecord, RegionState, StreamName, Subject};
 
-pub(super) type Voter<D = Region> = (ReplicaSlot<D>, TestContext);
+pub(super) type Voter<D = RegionState> = (ReplicaSlot<D>, TestContext);
 
 /// Lets a tick pass. Then stores all writes, and delivers all messages between `voters`. Returns
 /// the other outputs.
@@ -57,7 +57,7 @@ pub(super) fn tick<D: ReplicatedData>(voters: &mut [Voter<D>]) -> Vec<ReplicaOut
 }
 
 fn leader_and_follower() -> [Voter; 2] {
-    voters_of(&Region::new())
+    voters_of(&RegionState::new())
 }
 
 /// A leader and its follower.

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{CatchUpOutcome, CatchUpProof, Offer, RequestTimer, TransferPlan};
-use hivemind_records::internal::{Proof, has_dropped_records, set_proof, waits_for_disk};
 use hivemind_records::repair::{Answer, CatchUp, CatchUpStep, Plan, Question};
 use hivemind_records::store::{FileError, Files};
+use hivemind_records::{Proof, has_dropped_records, set_proof, waits_for_disk};
 
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
@@ -83,7 +83,7 @@ impl<D: ReplicatedData> hivemind_raft::CatchUp<ReplicatedState<D>> for RecordRec
         };
         let proof = match proof {
             CatchUpProof::Digests => Proof::Digests,
-            
+
             CatchUpProof::Earlier => Proof::Earlier,
         };
         set_proof(&mut catch_up, proof);

@@ -11,14 +11,13 @@ use std::sync::Arc;
 use hivemind_raft::{
     ContentDigester, LocalStorage, OutgoingSnapshot, RaftGroup, StateMachine as _, channel_for_size,
 };
-use hivemind_records::RegionState;
-use hivemind_records::internal::{
-    Digester, SnapshotSource, distrust_records, flush_backlog, has_other_history,
-    is_checking_files, request_file_check, trust_records,
-};
 use hivemind_records::repair::{Answer, Question};
 use hivemind_records::store::{FileBacked, FileId, Files};
-use hivemind_types::internal::{ContentDigest, Difference};
+use hivemind_records::{
+    Digester, RegionState, SnapshotSource, distrust_records, flush_backlog, has_other_history,
+    is_checking_files, request_file_check, trust_records,
+};
+use hivemind_types::{ContentDigest, Difference};
 
 use self::catch_up::RecordReceiver;
 pub(crate) use self::salvage::RegionLog;

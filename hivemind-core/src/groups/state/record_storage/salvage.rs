@@ -5,11 +5,10 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use hivemind_raft::{ReplayError, StoredLog};
-use hivemind_records::RegionState;
-use hivemind_records::internal::{
-    leave_out_damaged_streams, mark_missing_as_lost, scrub_and_repair,
-};
 use hivemind_records::store::Files;
+use hivemind_records::{
+    RegionState, leave_out_damaged_streams, mark_missing_as_lost, scrub_and_repair,
+};
 
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::keys::Keys;

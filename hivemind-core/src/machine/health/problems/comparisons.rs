@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use hivemind_membership::control::ControlPlane;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::{ProblemSubject, Symptom};
 
 use super::regions::name_of;
 use crate::cluster_state::ClusterState;

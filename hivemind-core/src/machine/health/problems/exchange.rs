@@ -12,9 +12,7 @@ use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::frame::Channel;
 use hivemind_membership::protocol::message::MembershipMessage;
 use hivemind_membership::suspects::Suspects;
-use hivemind_types::internal::{
-    Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport,
-};
+use hivemind_types::{Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport};
 
 use super::maintenance::excuse_stopped_hosts;
 use super::monitor::{MAX_LISTED, ProblemMonitor, limit_report};
@@ -29,11 +27,6 @@ use crate::node_message::symptoms::{LastingSymptom, SymptomsMessage};
 use crate::problem::{MAX_PROBLEMS, ProblemKind};
 use crate::time::Now;
 use crate::view::View;
-
-/// The whole list behind the last [`Reply::Problems`], which has space only for kinds and texts.
-pub fn last_problem_list(machine: &Machine) -> ProblemList {
-    machine.problems.last_list.clone()
-}
 
 impl Machine {
     pub(crate) fn problem_exchange(&mut self) -> ProblemExchange<'_> {
@@ -122,8 +115,12 @@ impl ProblemExchange<'_> {
 
     fn send_symptoms(&mut self, recipients: &[NodeId], message: SymptomsMessage) {
         // Version 0.1.5 sends an empty message in the shorter form.
-let message = if message.is_empty() { NodeMessage::Problems(message.texts()) } else { NodeMessage::Symptoms(message) };
-for &node in recipients {
+        let message = if message.is_empty() {
+            NodeMessage::Problems(message.texts())
+        } else {
+            NodeMessage::Symptoms(message)
+        };
+        for &node in recipients {
             self.ctx.transmit(node, Channel::Ordered, message.clone());
         }
     }
@@ -172,15 +169,8 @@ for &node in recipients {
             });
         }
         for &request in requests {
-            self.effects.reply(
-                request,
-                Reply::Problems {
-                    problems: list.member_problems(),
-                    is_complete: list.is_complete,
-                },
-            );
+            self.effects.reply(request, Reply::Problems(list.clone()));
         }
-        self.monitor.last_list = list;
     }
 
     fn knows_all_problems(&self) -> bool {
@@ -214,7 +204,9 @@ for &node in recipients {
         let reporter = leader.map_or(self.name, |leader| &leader.name);
         let mut outages = silent.outages(reporter);
         outages.extend(planned.outages(reporter));
-        outages.sort_by_key(|outage| (outage.part_of.is_some(), outage.report.symptom.is_notice()));
+        outages.sort_by_cached_key(|outage| {
+            (outage.part_of.is_some(), outage.report.symptom.is_notice())
+        });
         let is_complete = self.knows_all_problems()
             && outages.get(MAX_LISTED).is_none_or(|omitted| {
                 omitted.part_of.is_some() || omitted.report.symptom.is_notice()
@@ -327,7 +319,7 @@ for &node in recipients {
                 list.reports.extend(self.own_reports());
                 excuse_stopped_hosts(&mut list);
                 list.reports
-                    .sort_by_key(|report| (report.since, report.member.clone()));
+                    .sort_by_cached_key(|report| (report.since, report.member.clone()));
                 let waiting = self.monitor.take_waiting();
                 if !waiting.is_empty() {
                     self.reply_with_problems(&waiting, list);

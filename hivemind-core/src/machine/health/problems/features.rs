@@ -1,7 +1,5 @@
 //! Names the hosts that delay a feature.
 
-
-
 use hivemind_membership::control::{ControlPlane, FeatureRollout, gate_blockers};
 
 use crate::cluster_state::ClusterState;
@@ -36,7 +34,7 @@ pub(super) fn delayed_features(
             return None;
         }
         let lacking = rollout.progress(feature, control.state()?)?.lacking;
-let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
+        let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
         let more = if lacking.len() > MAX_NAMED {
             " and more hosts (see `hivemind features list`)"
         } else {
@@ -51,7 +49,8 @@ let named = feature::listed(lacking.chunks(MAX_NAMED).next()?);
         .features
         .iter()
         .filter(|feature| !state.features().contains(*feature))
-        .filter_map(describe).chain(delayed_gate(own, control, state))
+        .filter_map(describe)
+        .chain(delayed_gate(own, control, state))
         .collect()
 }
 

@@ -10,7 +10,7 @@ use hivemind_membership::control::{ControlPlane, FeatureRollout, VoterProblem};
 use hivemind_membership::storage::Identity;
 use hivemind_membership::suspects::Suspects;
 use hivemind_raft::LogLoss;
-use hivemind_types::internal::{ExpectedDuring, ProblemSubject, Symptom};
+use hivemind_types::{ExpectedDuring, ProblemSubject, Symptom};
 
 use super::comparisons::comparison_problems;
 use super::features::delayed_features;
@@ -191,7 +191,7 @@ impl ProblemFinder<'_> {
             );
             found.extend(region_problems(state, leader.lost_regions()));
         }
-        
+
         if let Some(control) = self.control {
             let delayed = delayed_features(
                 self.host.node,

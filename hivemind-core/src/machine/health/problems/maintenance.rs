@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hivemind_membership::control::{ABSENT_AFTER_MS, ControlPlane};
-use hivemind_types::internal::{
+use hivemind_types::{
     ExpectedDuring, Outage, ProblemList, ProblemSeverity, ProblemSubject, Symptom, SymptomReport,
 };
 
@@ -218,10 +218,6 @@ pub(super) fn excuse_stopped_hosts(list: &mut ProblemList) {
     if stopped.is_empty() {
         return;
     }
-    // A leader of version 0.1.3 reports each absent host as critical.
-    list.reports.retain(|report| {
-        report.symptom.kind != ProblemKind::AbsentHost || !stopped.contains(&subject(report))
-    });
     for report in &mut list.reports {
         if report.symptom.kind != ProblemKind::NoQuorum
             && stopped.contains(&subject_of(&report.member))

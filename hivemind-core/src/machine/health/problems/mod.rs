@@ -17,7 +17,7 @@ mod sites;
 mod state_machines;
 
 use hivemind_membership::events::EventLog;
-use hivemind_types::internal::{ProblemSubject, Symptom};
+use hivemind_types::{ProblemSubject, Symptom};
 
 use self::finder::ProblemFinder;
 use self::sites::ShipLink;

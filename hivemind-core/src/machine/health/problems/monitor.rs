@@ -6,9 +6,9 @@ use std::time::Duration;
 use hivemind_membership::context::Report;
 use hivemind_membership::context::links::Links;
 use hivemind_membership::control::ControlPlane;
-use hivemind_types::internal::{
-    MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemList, ProblemSeverity, ProblemSubject, Symptom,
-    SymptomReport, problem_tolerance,
+use hivemind_types::{
+    MAX_EXPLANATIONS, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, Symptom, SymptomReport,
+    problem_tolerance,
 };
 
 use super::maintenance::{OwnDrain, PlannedStops};
@@ -173,8 +173,6 @@ pub(crate) struct ProblemMonitor {
     pub(crate) driver_symptoms: Vec<Symptom>,
     pub(super) drain: OwnDrain,
     pub(super) missed_rollouts: MissedRollouts,
-    /// The last response to a request of the driver.
-    pub(super) last_list: ProblemList,
     /// Whether its last check has found damage in a Raft log or snapshot.
     pub(crate) has_damaged_logs: bool,
     /// The last time when a node said that the cluster was recovered, without the required
@@ -338,9 +336,9 @@ impl ProblemMonitor {
             }
             self.present.insert(id, onset);
         }
-        lasting.sort_by_key(|one| rank(&one.symptom));
+        lasting.sort_by_cached_key(|one| rank(&one.symptom));
         let mut lasting = in_turns(lasting.into_iter(), |one| one.symptom.kind);
-        lasting.sort_by_key(|one| one.symptom.is_notice());
+        lasting.sort_by_cached_key(|one| one.symptom.is_notice());
         let former = std::mem::replace(&mut self.lasting, lasting);
         self.own = self.own_up_to(MAX_PROBLEMS);
         self.changes_since(&former)
@@ -504,7 +502,7 @@ impl ProblemMonitor {
             all.filter_map(|(node, problem)| Some((&state.member(node)?.name, problem.clone())));
         let mut problems = in_turns(named, |(member, _)| *member);
         if problems.len() > MAX_LISTED {
-            problems.sort_by_key(|(_, one)| rank(&one.symptom));
+            problems.sort_by_cached_key(|(_, one)| rank(&one.symptom));
             let omitted = problems.split_off(MAX_LISTED - 1);
             let count = count_of(
                 omitted.iter().map(|(_, one)| one),
@@ -512,7 +510,7 @@ impl ProblemMonitor {
             );
             problems.extend(state.member(own).map(|voter| &voter.name).zip(count));
         }
-        problems.sort_by_key(|(member, one)| (one.since, *member));
+        problems.sort_by_cached_key(|(member, one)| (one.since, *member));
         problems
             .into_iter()
             .map(|(member, one)| SymptomReport {

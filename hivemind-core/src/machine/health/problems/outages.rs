@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use hivemind_membership::control::{ABSENT_AFTER_MS, ControlPlane};
 use hivemind_membership::suspects::Suspects;
-use hivemind_types::internal::{
+use hivemind_types::{
     Outage, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport,
 };
 

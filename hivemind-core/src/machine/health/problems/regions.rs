@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::internal::{ProblemSeverity, ProblemSubject, Symptom};
+use hivemind_types::{ProblemSeverity, ProblemSubject, Symptom};
 
 use super::outages::down_hosts;
 use crate::cluster_state::ClusterState;

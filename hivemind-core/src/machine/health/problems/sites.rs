@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use hivemind_types::internal::{ProblemSeverity, ProblemSubject, Symptom};
+use hivemind_types::{ProblemSeverity, ProblemSubject, Symptom};
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName};
 use crate::problem::ProblemKind;
-
 
 /// The problem of a site without its link. A ship has the same id for it as the shore.
 pub(super) fn cut_off(kind: ProblemKind, site: &str, message: String) -> Symptom {
@@ -99,4 +98,3 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
          see `hivemind recover --help`"
     ))
 }
-

@@ -1,6 +1,6 @@
 //! The problems of a node whose application does not match the state machines of the cluster.
 
-use hivemind_types::internal::Symptom;
+use hivemind_types::Symptom;
 
 use super::regions::{name_of, of_region};
 use crate::cluster_state::ClusterState;
@@ -50,7 +50,7 @@ pub(super) fn state_machine_problems(
     problems
 }
 
-fn missing_state_machine( name: &RegionName, state: &ClusterState) -> Option<String> {
+fn missing_state_machine(name: &RegionName, state: &ClusterState) -> Option<String> {
     let create = format!("`hivemind region create {name} --state-machine`");
     // Before the gate, a state machine has the voters of the cluster, and they may be late.
     if !state.has_passed_gate() {

@@ -36,8 +36,6 @@ pub fn credential(feature: &FeatureName) -> Credential {
     }
 }
 
-
-
 /// The feature that this credential holds back. `None` for an ordinary credential.
 pub fn held_feature(credential_id: CredentialId, credential: &Credential) -> Option<FeatureName> {
     let feature = FeatureName::new(credential.label.as_str().strip_prefix(LABEL_PREFIX)?).ok()?;

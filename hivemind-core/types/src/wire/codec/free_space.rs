@@ -7,7 +7,7 @@ const MARKER: u8 = 201;
 /// The limit of all queries to a region.
 const MAX_BYTES: usize = 2 << 20;
 
-/// Tells the leader how much [free disk space](crate::internal::Files::room) a voter has.
+/// Tells the leader how much [free disk space](crate::Files::room) a voter has.
 #[doc(alias = "free_space")]
 pub fn encode_room(bytes: i64) -> Vec<u8> {
     codec::encode(&(MARKER, bytes))

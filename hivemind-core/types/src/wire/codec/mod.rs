@@ -12,6 +12,7 @@
 //! | the rollout of a run | a variable with an invalid name | `run_spec` |
 //! | the free disk space of a voter | a query | `free_space` |
 
+pub mod drain_owner;
 pub mod feature_hold;
 pub(crate) mod free_space;
 mod location;
@@ -212,7 +213,7 @@ impl Reader for Unread<'_> {
 ///
 /// # Errors
 /// The error of the deserializer.
-pub(crate) fn printable<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
+pub fn printable<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
     printable_text(from, MAX_TEXT)
 }
 

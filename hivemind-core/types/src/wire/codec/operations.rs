@@ -102,10 +102,15 @@ fn disguise(operation: &ControlOperation) -> Result<Option<ControlOperation>, Re
             id: feature_hold::id(feature),
             credential: feature_hold::credential(feature),
         })),
-        ControlOperation::ReleaseFeature { feature } => Ok(Some(ControlOperation::RevokeCredential {
-            id: feature_hold::id(feature),
-        })),
-        _ => Extension::of(operation).as_ref().map(encode_extension).transpose(),
+        ControlOperation::ReleaseFeature { feature } => {
+            Ok(Some(ControlOperation::RevokeCredential {
+                id: feature_hold::id(feature),
+            }))
+        }
+        _ => Extension::of(operation)
+            .as_ref()
+            .map(encode_extension)
+            .transpose(),
     }
 }
 
@@ -171,7 +176,6 @@ mod tests {
     use super::*;
     use crate::testing::{Format, Sampler};
     use crate::wire::access::Right;
-    
 
     fn assert_encoded_as(operation: &ControlOperation, command: &ControlOperation) {
         let bytes = codec::encode(command);
@@ -181,8 +185,6 @@ mod tests {
             operation
         );
     }
-
-
 
     #[test]
     fn the_encoding_of_extensions_is_as_released() {
@@ -209,7 +211,7 @@ mod tests {
             let operation = codec::decode::<ControlOperation, { 1 << 20 }>(&bytes).unwrap();
             assert_eq!(format!("{operation:?}"), format!("{extension:?}"));
             assert_eq!(codec::encode(&operation), bytes, "{name}");
-            }
+        }
     }
 
     #[test]
@@ -235,7 +237,6 @@ mod tests {
             [b"\x0b", &id[..]].concat()
         );
     }
-
 
     #[test]
     fn only_the_exact_credential_of_a_hold_is_a_hold() {
@@ -275,6 +276,5 @@ mod tests {
             check_encoding(&operation),
             Err(Refusal::Invalid { .. })
         ));
-        
     }
 }

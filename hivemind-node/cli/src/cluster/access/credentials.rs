@@ -8,7 +8,7 @@ use hivemind_api::model::{
     ChangedCredential, Credential, CredentialBody, CredentialDetail, CredentialRights, Credentials,
     LifetimeBody, NewCredential, RevokeResult, Right, RotationBody,
 };
-use hivemind_client::ApiRequest;
+use hivemind_client::internal::ApiRequest;
 use hivemind_core::duration_text;
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::credential_terms::MAX_LIFETIME;
@@ -22,7 +22,6 @@ use crate::cluster::fork_warning::warn_of_fork;
 use crate::connection::client::ApiClient;
 use crate::ensure::{EnsureArgs, Plan, unconfirmed_note};
 use crate::error::CliError;
-use crate::system_clock::wall_time;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::is_standard_output;
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{KeyPage, Record, Regions, Runs, SessionList};
 use hivemind_api::registry::{EntryPath, TABLE};
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{Revision, Subject};
 use hivemind_services::web_hooks::WebHook;

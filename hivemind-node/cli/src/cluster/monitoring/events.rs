@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use hivemind_api::model::{EventPage, Gap, LoggedEvent};
-use hivemind_client::{EventSource, ServerSentEvent};
+use hivemind_client::internal::{EventSource, ServerSentEvent};
 use serde_json::{Value, json};
 
 use crate::connection::client::ApiClient;

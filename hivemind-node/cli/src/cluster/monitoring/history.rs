@@ -36,15 +36,16 @@ pub(crate) async fn history(
             .entries
             .iter()
             .map(|entry| format_entry(entry) + "\n");
-        let problems = history
-            .problems
-            .iter()
-            .map(|MemberProblem { member, problem }| {
+        let problems = history.problems.iter().map(
+            |MemberProblem {
+                 member, problem, ..
+             }| {
                 format!(
                     "{:<20} {:<10}  problem, reported by {member}: {}\n",
                     problem.since, "", problem.message
                 )
-            });
+            },
+        );
         lines
             .chain([format_current_state(history) + "\n"])
             .chain(problems)

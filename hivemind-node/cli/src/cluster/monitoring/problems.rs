@@ -166,9 +166,9 @@ fn reporters(names: &[String], all: bool) -> String {
 #[cfg(test)]
 mod tests {
     use hivemind_core::ids::NodeName;
-    use hivemind_core::internal::{ProblemList, ProblemSeverity, Symptom, SymptomReport};
     use hivemind_core::problem::ProblemKind;
     use hivemind_core::time::Timestamp;
+    use hivemind_core::{ProblemList, ProblemSeverity, Symptom, SymptomReport};
 
     use super::*;
 

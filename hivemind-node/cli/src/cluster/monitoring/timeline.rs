@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use hivemind_api::model::{Timeline, TimelineEntry};
-use hivemind_client::{ServerSentEvent, percent_encoded};
+use hivemind_client::internal::{ServerSentEvent, percent_encoded};
 
 use crate::connection::client::ApiClient;
 use crate::connection::event_follower::follow;

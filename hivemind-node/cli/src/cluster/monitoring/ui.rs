@@ -15,7 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use clap::Args;
 use hivemind_api::model::OwnAccess;
-use hivemind_client::ApiRequest;
+use hivemind_client::internal::ApiRequest;
 use http::{HeaderMap, Method, Request, Response, StatusCode, header};
 use http_body_util::{BodyExt as _, Either, Full, Limited};
 use hyper::body::Incoming;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use hivemind_api::key_escape::{stored_prefix, unescape};
 use hivemind_api::model::{DeletedKeys, KeyNames, KeyPage, LeftOut};
-use hivemind_client::later::PROTECTED;
-use hivemind_client::routes::{self, Route};
+use hivemind_client::internal::PROTECTED;
+use hivemind_client::internal::routes::{self, Route};
 use hivemind_core::printable::Printable;
 use serde_json::json;
 

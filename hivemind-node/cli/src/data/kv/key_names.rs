@@ -2,7 +2,7 @@
 
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix, unescape};
 use hivemind_api::model::{KeyPage, Record};
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 
 use super::Table;
 use crate::error::CliError;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use hivemind_api::model::{KeyEntries, LeftOut};
-use hivemind_client::EventSource;
+use hivemind_client::internal::EventSource;
 use tokio::time::timeout;
 
 use super::protection::check_left_out;

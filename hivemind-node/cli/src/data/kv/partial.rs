@@ -2,7 +2,7 @@
 
 use clap::Args;
 use hivemind_api::ALLOW_PARTIAL;
-use hivemind_client::routes::Route;
+use hivemind_client::internal::routes::Route;
 
 use crate::connection::client::with_parameter;
 

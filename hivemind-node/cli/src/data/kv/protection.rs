@@ -1,11 +1,10 @@
 //! `hivemind kv protect`, and what other commands say about protected paths.
 
 use hivemind_api::model::{Content, KeyPage, LeftOut, StepBody, TransactionBody};
-use hivemind_client::later::{PROTECTED, prefix_meets_path};
-use hivemind_client::routes;
+use hivemind_client::internal::{PROTECTED, prefix_meets_path, routes};
 use hivemind_core::printable::Printable;
 use hivemind_core::wire::grants::Grant;
-use hivemind_records::internal::{ALL_KEYS, EXCEPTION, mark_of, marked_path};
+use hivemind_records::{ALL_KEYS, EXCEPTION, mark_of, marked_path};
 
 use super::Table;
 

@@ -2,7 +2,7 @@
 
 use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::PurgedKey;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::regions::Subject;
 
 use super::Table;

@@ -11,10 +11,10 @@ use hivemind_api::model::{
     Content, KeyEntries, KeyEntry, NewRecord, RecordBatch, Region, StepBody, Stream, Written,
 };
 use hivemind_base::text_file;
-use hivemind_client::later::{MAX_STEPS, PROTECTED};
-use hivemind_client::routes::{self, Route};
+use hivemind_client::internal::routes::{self, Route};
+use hivemind_client::internal::{MAX_STEPS, PROTECTED};
 use hivemind_core::regions::{MAX_BODY_BYTES, Subject};
-use hivemind_records::internal::{mark_of, marked_path};
+use hivemind_records::{mark_of, marked_path};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

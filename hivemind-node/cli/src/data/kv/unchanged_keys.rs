@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use data_encoding::BASE64;
 use hivemind_api::model::{KeyEntries, KeyEntry, NewRecord};
-use hivemind_client::later::PROTECTED;
-use hivemind_client::routes;
+use hivemind_client::internal::{PROTECTED, routes};
 use hivemind_core::regions::Subject;
 
 use super::{Table, content_of};

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use hivemind_api::key_escape::stored_key;
 use hivemind_api::model::{Content, KeyEntries, Record, RecordPage, StepBody, Written};
 use hivemind_api::text_table::table;
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::Subject;
 use hivemind_daemon::settings_file::format_duration;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::ConsumerBody;
 use hivemind_base::process::process_tree;
-use hivemind_client::{ServerSentEvent, routes};
+use hivemind_client::internal::{ServerSentEvent, routes};
 use hivemind_core::regions::StreamName;
 
 use self::reader::Reader;

@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use hivemind_api::model::{DeliveredRecord, ExtendBody, FetchBody, Fetched};
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::internal::RetryPolicy;
-use hivemind_client::{duration_parameter, routes};
+use hivemind_client::internal::{RetryPolicy, duration_parameter, routes};
 use hivemind_core::regions::{Settlement, StreamName};
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout, timeout_at};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::time::Timestamp;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_sections::HealthStatus;
 use serde::{Deserialize, Deserializer};
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use clap::Args;
 use hivemind_base::net::connector::{ByteStream, request_body, start_http, start_tls};
 use hivemind_base::supervisor::Backoff;
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_sections::Url;
 use http::{HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};

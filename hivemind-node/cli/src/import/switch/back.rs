@@ -6,7 +6,7 @@
 use data_encoding::BASE64;
 use hivemind_api::key_escape::unescape;
 use hivemind_api::{ConsulHost, KeysAtSwitch, PortOwner};
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use http::{Method, StatusCode};
 use serde::de::IgnoredAny;
 use serde_json::json;

@@ -8,7 +8,7 @@ use clap::Args;
 use hivemind_api::model::{KeyEntries, Stream, StreamBody, TransactionBody};
 use hivemind_api::text_table::table;
 use hivemind_api::{ConsulHost, ConsulHosts, ConsulSwitch, PortOwner};
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_core::printable::Printable;
 use hivemind_core::wire::site::SiteName;
 use tokio::task::JoinSet;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use hivemind_api::model::Status;
 use hivemind_api::{ConsulHost, PortOwner};
-use hivemind_client::routes;
+use hivemind_client::internal::routes;
 use hivemind_sections::catalog::names;
 use serde_json::Value;
 

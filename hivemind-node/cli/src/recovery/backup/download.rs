@@ -8,9 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use age::Encryptor;
 use hivemind_api::BACKUP_FAILURE;
 use hivemind_api::model::BackupOptions;
-use hivemind_core::internal::RegionBackup;
-use hivemind_core::size_text;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{RegionBackup, size_text};
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner, BackupStream};
 
 use super::offline::OfflineSource;

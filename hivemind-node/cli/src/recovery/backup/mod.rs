@@ -14,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use hivemind_api::model::BackupOptions;
+use hivemind_core::RegionBackup;
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::internal::RegionBackup;
 use hivemind_core::machine::Backup;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::GLOBAL;
@@ -178,7 +178,7 @@ impl Findings {
         }
         Ok(Findings {
             cluster: state.cluster(),
-            has_losses:  report_losses(backup, regions(state), printer),
+            has_losses: report_losses(backup, regions(state), printer),
             regions_on_ships: report_regions_on_ships(backup, state, printer),
             missing,
             warnings,

@@ -10,15 +10,12 @@ use clap::Args;
 use hivemind_api::model::BackupOptions;
 use hivemind_api::rfc3339;
 use hivemind_core::cluster_state::ClusterState;
-use hivemind_core::internal::{CONTROL_PLANE_NAME, OfflineBackup, OfflineChoice, SavedGroup};
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{CONTROL_PLANE_NAME, OfflineBackup, OfflineChoice, SavedGroup};
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_runtime::backup::{BackupFile, BackupStream, SealedText};
-use hivemind_runtime::internal::{
-    MIN_PASSPHRASE, backup_stream, sealed_ca_key, stored_trusted_cas,
-};
-use hivemind_storage::internal::StoppedFolder;
-use hivemind_storage::read_cache;
+use hivemind_runtime::{MIN_PASSPHRASE, backup_stream, sealed_ca_key, stored_trusted_cas};
+use hivemind_storage::{StoppedFolder, read_cache};
 use tempfile::TempDir;
 
 use super::offline_files::OfflineFiles;
@@ -159,7 +156,7 @@ impl OfflineSource {
             ca_key,
             ..folders.head(&offline, &cluster)?
         };
-        let stream = backup_stream(&head, &cluster, offline.files);
+        let stream = backup_stream(&head, offline.files);
         Ok(OfflineSource {
             stream,
             warnings,

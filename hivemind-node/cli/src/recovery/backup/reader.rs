@@ -72,7 +72,7 @@ pub(crate) fn read_backup(
         .into_iter()
         .filter_map(|id| Some((id, *scanner.files().get(&id)?)))
         .collect();
-    offsets.sort_by_key(|(_, offset)| *offset);
+    offsets.sort_by_cached_key(|(_, offset)| *offset);
     let records = Records {
         reader: Mutex::new(Reader {
             content,

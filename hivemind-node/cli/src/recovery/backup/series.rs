@@ -43,7 +43,7 @@ pub(super) fn surplus(new: &Path, keep: u16) -> io::Result<Vec<PathBuf>> {
             others.push(path);
         }
     }
-    others.sort();
+    others.sort_unstable();
     others.truncate((others.len() + 1).saturating_sub(keep.into()));
     Ok(others)
 }

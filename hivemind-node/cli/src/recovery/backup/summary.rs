@@ -10,13 +10,11 @@ use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::{ClusterId, GroupId};
-use hivemind_core::internal::{RegionBackup, SavedRegion, SavedStateMachine};
 use hivemind_core::machine::Backup;
-use hivemind_core::size_text;
 use hivemind_core::wire::region::{RegionInfo, RegionName};
-use hivemind_records::internal::{assume_intact_files, keys_with_wrong_values};
+use hivemind_core::{RegionBackup, SavedRegion, SavedStateMachine, size_text};
 use hivemind_records::store::{FileBacked as _, Files};
-use hivemind_records::{GLOBAL, RegionState};
+use hivemind_records::{GLOBAL, RegionState, assume_intact_files, keys_with_wrong_values};
 use serde::Serialize;
 
 use super::encryption::DecryptionArgs;

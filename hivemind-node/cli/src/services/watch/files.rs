@@ -9,7 +9,7 @@ use std::time::Duration;
 use hivemind_api::key_escape::stored_key;
 use hivemind_base::atomic_file::follow_links;
 use hivemind_base::config_file::{ConfigFiles, InstallError, Installed, OutputFile, ShellCommand};
-use hivemind_records::internal::marked_path;
+use hivemind_records::marked_path;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::time::sleep;

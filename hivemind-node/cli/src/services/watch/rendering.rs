@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
 use hivemind_base::template::Template;
-use hivemind_client::later::PROTECTED;
+use hivemind_client::internal::PROTECTED;
 use hivemind_core::regions::Subject;
 use hivemind_sections::catalog::{Distance, names, nearest};
 use serde_json::{Map, Value};

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use hivemind_api::key_escape::{refusal_if_missing, stored_key, stored_prefix};
 use hivemind_api::model::{ListedInstance, Member, Record, RegisteredHost};
 use hivemind_api::registry::{EntryName, JsonObject};
-use hivemind_client::{ServerSentEvent, percent_encoded};
+use hivemind_client::internal::{ServerSentEvent, percent_encoded};
 use hivemind_sections::catalog::names;
 use serde::Serialize;
 use serde::de::Error as _;

@@ -141,7 +141,7 @@ fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
 pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
-    members.sort_by_key(|member| !member.voter_eligible);
+    members.sort_by_cached_key(|member| !member.voter_eligible);
     let known = members
         .iter()
         .filter_map(|member| member.addresses.first().copied())
@@ -243,7 +243,7 @@ pub(super) async fn check_other_instance(
     let (own, mut others): (Vec<_>, Vec<_>) = known_members(settings)
         .into_iter()
         .partition(|member| member.key == key);
-    others.sort_by_key(|member| !member.voter_eligible);
+    others.sort_by_cached_key(|member| !member.voter_eligible);
     let known = others
         .iter()
         .filter_map(|member| member.addresses.first().copied())
@@ -282,7 +282,7 @@ async fn ask_known_members(
 ) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
-    members.sort_by_key(|member| !member.voter_eligible);
+    members.sort_by_cached_key(|member| !member.voter_eligible);
     let mut result = None;
     for address in members
         .iter()

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use hivemind_core::error::NameError;
 use hivemind_core::groups::InstalledGroup;
 use hivemind_core::ids::{NodeName, SectionKind};
-use hivemind_core::regions::Region;
+use hivemind_core::regions::global_group;
 use hivemind_core::role::{InstalledRole, Role};
 use hivemind_core::settings::Settings;
 use hivemind_core::view::View;
@@ -118,7 +118,7 @@ impl NodeBuilder {
             offers: Vec::new(),
             publishes: Vec::new(),
             roles: Vec::new(),
-            groups: vec![Region::global()],
+            groups: vec![global_group()],
             state_machines: Vec::new(),
             commands: Commands::default(),
             settings: Settings::default(),
@@ -412,4 +412,3 @@ impl NodeBuilder {
         self
     }
 }
-

@@ -16,13 +16,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{ClusterId, NodeId, NodeName, PublicKey};
-use hivemind_core::internal::{Source, SourceState};
 use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
 use hivemind_core::role::InstalledRole;
 use hivemind_core::storage::RecoveredState;
 use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::Location;
+use hivemind_core::{Source, SourceState};
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_sections::{HostSection, RemoteServices, Section, ServiceSection};
@@ -348,7 +348,8 @@ impl NodeBuilder {
                 return Err(error);
             }
         };
-        hivemind_storage::internal::disk_budget(&storage)
+        storage
+            .disk_budget()
             .set_min_free_bytes(self.settings.regions.min_free_bytes);
         let is_aboard = self.is_aboard();
         let startup = Startup {

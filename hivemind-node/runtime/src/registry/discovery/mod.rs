@@ -16,14 +16,12 @@ use hivemind_api::registry::TABLE;
 use hivemind_api::registry::entry::IGNORE_DNS_PROBLEMS;
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::ids::NodeId;
-use hivemind_core::internal::{ProblemSubject, Symptom};
-use hivemind_core::internal::{Source, SourceState};
-use hivemind_core::keys;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{Revision, StreamName, Subject, TableCopy};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::{ProblemSubject, Source, SourceState, Symptom, keys};
 use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
 use hivemind_sections::{Datacenters, ON_EPHEMERAL_HOST, RemoteServices, keep_own_node};
 use tokio::sync::watch;
@@ -610,7 +608,7 @@ fn registry_host(
             .is_some_and(|(copy, node)| copy.address == node.address)
     };
     let mut by_age: Vec<&EntryInstances> = entries.iter().map(|resolved| &resolved.entry).collect();
-    by_age.sort_by_key(|entry| (!has_stayed(entry), entry.revision));
+    by_age.sort_by_cached_key(|entry| (!has_stayed(entry), entry.revision));
     let mut registered = RegistryHost::default();
     registered.is_disputed =
         dispute_among(entries).is_some() && !by_age.iter().copied().any(has_stayed);

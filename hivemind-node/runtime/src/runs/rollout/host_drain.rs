@@ -20,6 +20,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::RunId;
+use hivemind_types::wire::codec::drain_owner::DrainOwner;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -95,7 +96,7 @@ impl<'a> HostDrain<'a> {
         }
         let mut reason = None;
         if let Some(run) = run {
-            let new = Label::new(&format!("reboot by run {run}")).expect("a short text");
+            let new = Label::new(&DrainOwner::encode_reboot(run)).expect("a short text");
             let given = own.drain_reason.clone().unwrap_or(new);
             reason = Some(given.clone());
             self.save(DrainRecord { reason: given, run }).await?;
@@ -109,7 +110,7 @@ impl<'a> HostDrain<'a> {
             is_drained,
             reason,
         };
-        match node.propose_operation(operation).await {
+        match node.propose(operation).await {
             Outcome::Committed { .. } => node
                 .read()
                 .await

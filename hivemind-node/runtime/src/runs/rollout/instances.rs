@@ -7,7 +7,7 @@ use hivemind_sections::catalog::{
     Change, ChangeRequest, ChangeResponse, HostServices, RolloutStage, ServiceEntry,
 };
 use hivemind_sections::{Health, HealthStatus, ServiceRegistry, ServiceRequestError};
-use hivemind_types::internal::Standing;
+use hivemind_types::Standing;
 
 use crate::NodeHandle;
 use crate::rollout_messages::{CheckResult, Details, Instance, InstanceState, ServiceState};

@@ -15,7 +15,7 @@ use hivemind_core::machine::Phase;
 use hivemind_core::wire::run::RunId;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::{ChangeRequest, RolloutStage};
-use hivemind_types::internal::{Standing, TurnFacts, TurnPlan, plan_turn};
+use hivemind_types::{Standing, TurnFacts, TurnPlan, plan_turn};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 

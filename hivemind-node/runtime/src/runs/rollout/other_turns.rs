@@ -10,7 +10,7 @@ use hivemind_client::Consistency;
 use hivemind_client::internal::{Requests as _, requests};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::RunId;
-use hivemind_records::internal::{RolloutProgress, TurnChange, TurnOutlook};
+use hivemind_records::{RolloutProgress, TurnChange, TurnOutlook};
 use tokio::time::timeout;
 
 use crate::NodeHandle;
@@ -19,10 +19,7 @@ use crate::NodeHandle;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// `None` if the region does not respond.
-async fn send<T, E: std::fmt::Display>(
-    
-    request: impl Future<Output = Result<T, E>>,
-) -> Option<T> {
+async fn send<T, E: std::fmt::Display>(request: impl Future<Output = Result<T, E>>) -> Option<T> {
     match timeout(REQUEST_TIMEOUT, request).await {
         Ok(Ok(response)) => return Some(response),
         Ok(Err(error)) => tracing::debug!(%error, "a request about a rollout has failed"),

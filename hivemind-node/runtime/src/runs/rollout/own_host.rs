@@ -11,7 +11,7 @@ use hivemind_sections::catalog::{
     Change, ChangeRequest, HostServices, ServiceEntry, ServiceKey, Target,
 };
 use hivemind_sections::{ProxyHandle, Section as _, ServiceRegistry, ServiceSelector};
-use hivemind_types::internal::{Standing, Substitutes};
+use hivemind_types::{Standing, Substitutes};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};

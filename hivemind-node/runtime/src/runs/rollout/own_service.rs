@@ -4,10 +4,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_records::internal::TurnChange;
+use hivemind_records::TurnChange;
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::{Change, ChangeRequest, RolloutStage, Target};
-use hivemind_types::internal::Standing;
+use hivemind_types::Standing;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 

@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Services};
-use hivemind_base::net::http::{Connection, Request};
-use hivemind_client::percent_encoded;
+use hivemind_base::net::http::{Connection, HttpSender, Request};
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
-use hivemind_types::internal::Substitutes;
+use hivemind_types::Substitutes;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -143,7 +143,7 @@ impl Readers {
         state
             .silent_readers
             .retain(|name| state.readers.iter().all(|reader| reader.name != *name));
-        state.silent_readers.sort();
+        state.silent_readers.sort_unstable();
         state.silent_readers.dedup();
     }
 
@@ -225,7 +225,7 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
         .filter(reads_services)
         .filter(is_in_reach)
         .collect();
-    readers.sort_by_key(|member| {
+    readers.sort_by_cached_key(|member| {
         (
             !view.is_reachable(member.node),
             member.site() != view.site(),
@@ -490,8 +490,7 @@ impl Pages {
                 MAX_PAGE_BYTES,
             )
             .await?;
-        let mut page: Services =
-            serde_json::from_slice(&body).map_err(invalid_json)?;
+        let mut page: Services = serde_json::from_slice(&body).map_err(invalid_json)?;
         if !page.complete {
             return Err(io::Error::other("the reader lacks the data of some hosts"));
         }

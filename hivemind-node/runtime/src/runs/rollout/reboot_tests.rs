@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use hivemind_core::wire::run::{Rollout, RunId};
-use hivemind_types::internal::Substitutes;
+use hivemind_types::Substitutes;
 use tokio::sync::{Notify, mpsc};
 
 use super::boot::{Boot, BootRecord};

@@ -13,9 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::wire::run::{End, RunId};
-use hivemind_records::internal::TurnChange;
+use hivemind_records::TurnChange;
 use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, Target};
-use hivemind_types::internal::Standing;
+use hivemind_types::Standing;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 

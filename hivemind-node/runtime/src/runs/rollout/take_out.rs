@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use hivemind_core::duration_text;
-use hivemind_types::internal::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
+use hivemind_types::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::context::{Halt, READERS_TIMEOUT, SURVEY_INTERVAL, TurnContext, check_release};

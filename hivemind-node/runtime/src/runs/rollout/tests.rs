@@ -4,8 +4,8 @@ use std::future::pending;
 use std::time::Duration;
 
 use hivemind_core::wire::run::{Rollout, RunId};
-use hivemind_records::internal::RolloutProgress;
-use hivemind_types::internal::{Standing, Substitutes};
+use hivemind_records::RolloutProgress;
+use hivemind_types::{Standing, Substitutes};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 

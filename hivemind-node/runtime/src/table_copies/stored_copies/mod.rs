@@ -13,8 +13,7 @@ use hivemind_core::ids::{ClusterId, GroupId};
 use hivemind_core::regions::{Record, Revision, StreamName, Subject, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec;
-use hivemind_storage::internal::{DiskBudget, DiskUse};
-use hivemind_storage::read_cache;
+use hivemind_storage::{DiskBudget, DiskUse, read_cache};
 use tokio::time::Instant;
 
 use super::database::{Change, Database, DatabaseError, MAX_CHANGE_BYTES};

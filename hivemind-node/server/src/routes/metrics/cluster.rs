@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_api::model::{MemberState, StateMachineReport, VoterGroup};
 use hivemind_core::ids::NodeId;
-use hivemind_core::internal::{Diagnosis, MAX_NAMED_HOSTS};
 use hivemind_core::problem::{MemberProblem, ProblemKind};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{Diagnosis, MAX_NAMED_HOSTS};
 
 use super::regions::RegionList;
 use super::sources::{ClusterMetrics, region_voters, seems_to_run};

@@ -1,7 +1,7 @@
 //! When the replicas of the Raft groups on this node were last found equal.
 
+use hivemind_core::comparison;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::comparison;
 use hivemind_core::machine::Machine;
 
 use super::text::{MetricsText, labels};

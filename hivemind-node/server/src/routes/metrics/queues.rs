@@ -2,9 +2,9 @@
 
 use std::cmp::Reverse;
 
-use hivemind_client::later::QueueLength;
+use hivemind_client::internal::QueueLength;
 use hivemind_core::ids::NodeName;
-use hivemind_core::regions::{GLOBAL, Region};
+use hivemind_core::regions::{GLOBAL, RegionState};
 use hivemind_runtime::{EventQueue, NodeHandle};
 use tokio::time::timeout;
 
@@ -19,8 +19,8 @@ const MAX_HOSTS: usize = 1_000;
 pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeName) {
     let reports = node.query(|machine| {
         machine
-            .group_data::<Region>(GLOBAL)
-            .map(Region::queue_reports)
+            .group_data::<RegionState>(GLOBAL)
+            .map(RegionState::queue_reports)
     });
     let mut reports = timeout(MACHINE_TIMEOUT, reports)
         .await
@@ -35,7 +35,7 @@ pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeN
                 .as_ref()
                 .is_some_and(|view| is_of_known_host(report, view))
     });
-    reports.sort_by_key(|report| Reverse((report.length.set_aside, report.length.waiting)));
+    reports.sort_by_cached_key(|report| Reverse((report.length.set_aside, report.length.waiting)));
     let lengths = reports
         .iter()
         .take(MAX_HOSTS)

@@ -5,8 +5,8 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use hivemind_api::model::MemberState;
+use hivemind_core::ProblemList;
 use hivemind_core::ids::{NodeId, PublicKey};
-use hivemind_core::internal::ProblemList;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;

@@ -4,12 +4,10 @@ use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_client::internal::{
-    FencedTransaction, Requests as _, Waiter, Wanted, has_wait_queues, requests,
+    Condition, EntryQuery, Failure, FencedTransaction, KeyClient, NodeSide as _, Outcome,
+    Requests as _, Step, Transaction, Value, Waiter, Wanted, has_wait_queues, requests,
 };
-use hivemind_client::later::{
-    Condition, EntryQuery, Failure, Outcome, SessionId, Step, Transaction, Value,
-};
-use hivemind_client::{ClientError, Consistency, KeyClient, Revision, Subject, SubjectFilter};
+use hivemind_client::{ClientError, Consistency, Revision, SessionId, Subject, SubjectFilter};
 use tokio::time::sleep;
 
 use super::{RegionAccess, Waiting, bad_path};

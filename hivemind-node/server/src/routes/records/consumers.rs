@@ -8,8 +8,8 @@ use hivemind_api::model::{
     FailedRecord, FetchBody, Fetched, RetriedRecords,
 };
 use hivemind_api::registry::TABLE;
-use hivemind_client::internal::{ReaderTurns, Refusal, is_fetch_useful, requests};
-use hivemind_client::{ClientError, ConsumerReader, NodeSide as _};
+use hivemind_client::internal::{NodeSide as _, ReaderTurns, is_fetch_useful, requests};
+use hivemind_client::{ClientError, ConsumerReader, Refusal};
 use hivemind_core::regions::{
     ConsumerConfig, ConsumerStatus, Delivery, ReadStart, Record, Revision, Settlement, StreamName,
     SubjectFilter,

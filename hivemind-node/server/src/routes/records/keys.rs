@@ -7,9 +7,10 @@ use axum::http::header;
 use axum::response::Response;
 use hivemind_api::ConsulSwitch;
 use hivemind_api::model::{self, ApiErrorKind, DeletedKeys, KeyPage, Written};
-use hivemind_client::internal::{PROBLEM_HOOK_KEYS, Query, requests};
-use hivemind_client::later::PROTECTED;
-use hivemind_client::{Consistency, RecordSelection, Records};
+use hivemind_client::internal::{
+    NodeSide as _, PROBLEM_HOOK_KEYS, PROTECTED, Query, RecordSelection, requests,
+};
+use hivemind_client::{Consistency, Records};
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, Record, Revision, StreamName, Subject, SubjectFilter,
 };

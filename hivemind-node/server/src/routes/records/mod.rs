@@ -24,13 +24,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::internal::{
-    Operation, Pending, Query, Refusal, Refused as _, Request, Requests as _, Waiter, requests,
+    ANONYMOUS, BoxFuture, KeyClient, NodeSide as _, Operation, Query, RecordSelection, Request,
+    Requests as _, Waiter, WatchCursor, idempotency_key, requests,
 };
-use hivemind_client::later::ANONYMOUS;
-use hivemind_client::{
-    BoxFuture, ClientError, Consistency, KeyClient, NodeSide as _, RecordSelection, Records,
-    RegionClient, WatchCursor, Written, idempotency_key,
-};
+use hivemind_client::{ClientError, Consistency, Records, Refusal, RegionClient, Written};
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter,
 };
@@ -576,7 +573,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
             subject: Some(subject.to_string()),
             ..converted
         };
-        if found == Revision(0) {
+        if *found == Revision(0) {
             conflict.detail =
                 format!("{subject} does not exist, so it does not have the expected revision");
         }

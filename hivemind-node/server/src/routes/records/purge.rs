@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, PurgedKey};
-use hivemind_client::NodeSide as _;
-use hivemind_client::internal::requests;
+use hivemind_client::internal::{NodeSide as _, requests};
 use hivemind_core::regions::Subject;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;

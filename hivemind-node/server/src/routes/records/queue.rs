@@ -8,9 +8,8 @@ use hivemind_api::model::{
     ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch,
     RetryEventsBody,
 };
-use hivemind_client::internal::{Requests as _, requests};
-use hivemind_client::later::QueueReport;
-use hivemind_client::{ClientError, Consistency, idempotency_key};
+use hivemind_client::internal::{QueueReport, Requests as _, idempotency_key, requests};
+use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};

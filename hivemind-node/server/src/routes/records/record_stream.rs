@@ -6,10 +6,10 @@ use std::time::Duration;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
 use hivemind_api::rfc3339;
-use hivemind_client::internal::{Query, Requests as _, require_whole};
-use hivemind_client::{
-    ClientError, Consistency, RecordSelection, Records, RegionClient, WatchCursor,
+use hivemind_client::internal::{
+    Query, RecordSelection, Requests as _, WatchCursor, require_whole,
 };
+use hivemind_client::{ClientError, Consistency, Records, RegionClient};
 use hivemind_core::regions::{ReadStart, Record, Revision, StreamName, SubjectFilter};
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::NodeHandle;
@@ -242,7 +242,7 @@ impl Follower {
     /// Sends the query of the cursor. A client that is behind gets full pages, which take turns.
     /// Any other waits for a change.
     async fn read(&mut self, is_behind: bool) -> Result<Result<Records, ClientError>, Closed> {
-        let query = Query::from(self.cursor.query(BATCH_SIZE as u32, !is_behind));
+        let query = self.cursor.next_query(BATCH_SIZE as u32, !is_behind);
         let consistency = self.cursor.consistency();
         let read = || async {
             let page = match is_behind {

@@ -20,9 +20,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue, StatusCode};
 use axum::response::Response;
 use hivemind_api::model::ApiErrorKind;
-use hivemind_client::internal::requests;
-use hivemind_client::later::{RequestKey, Sender};
-use hivemind_client::{Retry, idempotency_key};
+use hivemind_client::internal::{RequestKey, Retry, Sender, idempotency_key, requests};
 use hivemind_core::wire::codec;
 use serde::{Deserialize, Serialize};
 
@@ -139,7 +137,7 @@ pub(crate) fn identify(
     head: &Parts,
     body: &[u8],
 ) -> Result<Option<Arc<Retry>>, ApiError> {
-    let invalid = |error: hivemind_client::IdempotencyKeyError| {
+    let invalid = |error: hivemind_client::internal::IdempotencyKeyError| {
         ApiError::new(ApiErrorKind::BadRequest, error.to_string())
     };
     if idempotency_key(&head.headers).map_err(invalid)?.is_none() {
@@ -161,7 +159,7 @@ pub(crate) fn identify(
     } else {
         user_of(client)
     };
-    Ok(Retry::of( sender, &user, head, body)
+    Ok(Retry::of(sender, &user, head, body)
         .map_err(invalid)?
         .map(Arc::new))
 }

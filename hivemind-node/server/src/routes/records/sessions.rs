@@ -8,14 +8,11 @@ use hivemind_api::model::{
     ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo,
     SessionList, StepBody, TransactionBody,
 };
-use hivemind_client::KeyClient;
-use hivemind_client::internal::FencedTransaction;
-use hivemind_client::later::{
-    Condition, Entries, Entry, EntryQuery, Session, SessionId, Step, Value,
+use hivemind_client::internal::{
+    Condition, Entries, Entry, EntryQuery, FencedTransaction, KeyClient, NodeSide as _,
+    RecordSelection, Session, Step, Value,
 };
-use hivemind_client::{
-    ClientError, NodeSide as _, RecordSelection, Revision, StreamName, Subject, SubjectFilter,
-};
+use hivemind_client::{ClientError, Revision, SessionId, StreamName, Subject, SubjectFilter};
 
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};

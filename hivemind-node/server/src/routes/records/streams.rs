@@ -6,7 +6,8 @@ use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{
     self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
-use hivemind_client::internal::{Refusal, requests};
+use hivemind_client::Refusal;
+use hivemind_client::internal::requests;
 use hivemind_core::regions::{
     DEFAULT_TABLE, NewRecord, ReadStart, Revision, StreamConfig, StreamName, StreamStatus, Subject,
 };

@@ -15,8 +15,9 @@ use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::backup::BackupStream;
-use hivemind_runtime::internal::{MIN_PASSPHRASE, backup_failures};
-use hivemind_runtime::{NodeBackupError, ReadError, StartBackupError};
+use hivemind_runtime::{
+    MIN_PASSPHRASE, NodeBackupError, ReadError, StartBackupError, backup_failures, start_backup,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -140,10 +141,12 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let with_ca_key = ca_passphrase.is_some();
     let created = timeout(
         BACKUP_TIMEOUT,
-        request
-            .app
-            .handle
-            .start_backup(ca_passphrase, copy, saved_files.into_iter().collect()),
+        start_backup(
+            &request.app.handle,
+            ca_passphrase,
+            copy,
+            saved_files.into_iter().collect(),
+        ),
     )
     .await;
     let late = |_| {

@@ -13,13 +13,13 @@ use hivemind_api::model::{
     RecoveryResult,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
-use hivemind_core::internal::{is_recovered_with_cluster, stopped_state_machine};
 use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
 use hivemind_core::regions::GLOBAL;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::{is_recovered_with_cluster, stopped_state_machine};
 use hivemind_runtime::RecoveryStatement;
 use hivemind_runtime::enroll::{ClusterStatus, ask_members};
 use hivemind_services::region_copies::region_plans;

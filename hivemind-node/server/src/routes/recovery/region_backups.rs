@@ -8,7 +8,7 @@ use hivemind_api::model::Region;
 use hivemind_client::internal::Piece;
 use hivemind_core::wire::access::Right;
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::internal::{
+use hivemind_runtime::{
     RegionBackupError, add_to_upload, plan_region_restore, start_region_backup,
 };
 use schemars::JsonSchema;

@@ -7,8 +7,8 @@ use hivemind_api::model::{
     ApiErrorKind, Region, RegionCopies, RegionCopy, RegionCopyReport, RegionRecoveryBody,
 };
 use hivemind_core::cluster_state::ClusterState;
+use hivemind_core::entry_panic;
 use hivemind_core::ids::{GroupId, NodeName};
-use hivemind_core::internal::entry_panic;
 use hivemind_core::machine::HostCopies;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
@@ -68,7 +68,7 @@ async fn region_copies(request: &RequestContext) -> Result<Response, ApiError> {
         .iter()
         .flat_map(|host| host.copies.iter().map(move |copy| (&host.host, copy)))
         .collect();
-    copies.sort_by_key(|(host, copy)| {
+    copies.sort_by_cached_key(|(host, copy)| {
         (
             copy.region.clone(),
             Reverse((copy.group, copy.revision, copy.end.time)),

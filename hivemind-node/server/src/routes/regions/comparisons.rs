@@ -4,9 +4,9 @@ use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, CompareBody, ComparisonResult, CopyComparison};
 use hivemind_core::groups::GroupHealth;
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{CopyChoice, surveyed_comparisons};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{CopyChoice, surveyed_comparisons};
 
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};

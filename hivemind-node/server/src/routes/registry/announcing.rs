@@ -8,7 +8,7 @@ use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
 use hivemind_client::internal::rejection;
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
-use hivemind_runtime::internal::Announcements;
+use hivemind_runtime::Announcements;
 
 use super::{
     List, RegistryAccess, api_error, bad_path, name, respond, sent_entry, updated_at, written,

@@ -6,8 +6,7 @@ use std::sync::Arc;
 use hivemind_api::LockName;
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::EntryName;
-use hivemind_client::internal::{Query, Waiter, Wanted, has_wait_queues};
-use hivemind_client::routes;
+use hivemind_client::internal::{NodeSide as _, Query, Waiter, Wanted, has_wait_queues, routes};
 use hivemind_core::regions::{NewRecord, Record, Revision, SubjectFilter};
 
 use super::{RegistryAccess, holder, none_without_table, not_written};

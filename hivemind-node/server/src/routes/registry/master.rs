@@ -7,9 +7,9 @@
 use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
-use hivemind_client::internal::Query;
+use hivemind_client::internal::{NodeSide as _, Query};
 use hivemind_core::regions::{NewRecord, ReadStart, Record, SubjectFilter};
-use hivemind_runtime::internal::Announcements;
+use hivemind_runtime::Announcements;
 
 use super::{RegistryAccess, api_error, bad_path, holder, none_without_table};
 use crate::api_error::ApiError;

@@ -15,8 +15,10 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Written};
 use hivemind_api::registry::{Entry, EntryName, EntryPath, JsonObject, TABLE, indented};
-use hivemind_client::internal::{Query, mark_if_private, requests};
-use hivemind_client::{ClientError, KeyPages, NodeSide as _, RecordSelection};
+use hivemind_client::ClientError;
+use hivemind_client::internal::{
+    KeyPages, NodeSide as _, Query, RecordSelection, mark_if_private, requests,
+};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, Revision, StreamConfig, StreamName, Subject, SubjectFilter,
@@ -218,8 +220,7 @@ impl<'a> RegistryAccess<'a> {
         let mut bytes = 0;
         loop {
             let page =
-                match none_without_table(self.region.records(&pages.query(u32::MAX).into()).await)?
-                {
+                match none_without_table(self.region.records(&pages.next_query(u32::MAX)).await)? {
                     Some(page) => page,
                     None => match waiting {
                         Some(waiting) if self.wait_for_table(waiting).await => continue,

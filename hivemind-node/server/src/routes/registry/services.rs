@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, RegisteredHost, RegisteredService, Written};
 use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
+use hivemind_client::internal::NodeSide as _;
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use serde_json::json;
 

@@ -3,8 +3,7 @@
 use axum::http::header;
 use axum::response::Response;
 use hivemind_api::model::OwnAccess;
-use hivemind_client::NodeSide as _;
-use hivemind_client::internal::{AccessRules, PRIVATE_LOGS};
+use hivemind_client::internal::{AccessRules, NodeSide as _, PRIVATE_LOGS};
 use hivemind_core::wire::grants::{Grants, Right};
 use hivemind_core::wire::region::RegionName;
 use hivemind_services::history::AdminRequest;

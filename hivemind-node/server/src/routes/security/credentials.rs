@@ -16,7 +16,7 @@ use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature_hold::held_feature;
 use hivemind_core::wire::grants::Grants;
-use hivemind_runtime::CredentialSecret;
+use hivemind_runtime::{CredentialSecret, issue_credential_by};
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
@@ -227,8 +227,8 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
     let node = &request.app.handle;
     let adopted = secret.as_ref().map(AdoptedSecret::as_str);
     let creation = async {
-        if is_unique || monitoring {
-            return node.issue_credential_by(adopted, issue).await;
+        if must_be_new || monitoring {
+            return issue_credential_by(node, adopted, issue).await;
         }
         node.issue_credential(valid_label.clone(), right, grants.clone(), ttl, adopted)
             .await

@@ -12,7 +12,8 @@ use hivemind_api::model::{
     ApiErrorKind, DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus,
     ServiceBody,
 };
-use hivemind_client::{ApiNode as _, ClientError};
+use hivemind_client::ClientError;
+use hivemind_client::internal::ApiNode as _;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Right;
 use hivemind_runtime::registry::own_instances;
@@ -324,7 +325,6 @@ async fn in_registry(
             .parse()
             .ok()
             .filter(|id: &ServiceSelector| id.port.is_some()),
-        _ => None,
     };
     let Some((service, own)) = service.zip(view.member(view.node)) else {
         return Ok(Vec::new());

@@ -1,7 +1,7 @@
 //! The drains of the services on the node's own host. Comparing them before and after a resume
 //! shows what it has changed.
 
-use hivemind_client::ApiNode as _;
+use hivemind_client::internal::ApiNode as _;
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::{ChangeRequest, HostServices, names};
 use tokio::time::timeout_at;

@@ -5,7 +5,6 @@ use std::time::Duration;
 use axum::http::HeaderValue;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
-use hivemind_client::Retry;
 use hivemind_core::machine::Phase;
 use hivemind_services::catalog::is_collecting;
 
@@ -47,19 +46,12 @@ pub(crate) const ROUTES: &[Route] = &[
     READINESS.as_health_check("checkReadiness"),
 ];
 
-async fn healthz(request: &RequestContext) -> Result<Response, ApiError> {
+async fn healthz(_request: &RequestContext) -> Result<Response, ApiError> {
     let mut response = response::text(TEXT_TYPE, "ok\n");
-    if request
-        .app
-        .handle
-        .view()
-        .is_some_and(|view| Retry::is_possible(&view))
-    {
-        response.headers_mut().insert(
-            hivemind_api::REPEATS_WRITES,
-            HeaderValue::from_static("true"),
-        );
-    }
+    response.headers_mut().insert(
+        hivemind_api::REPEATS_WRITES,
+        HeaderValue::from_static("true"),
+    );
     Ok(response)
 }
 

@@ -4,9 +4,8 @@ use hivemind_api::model::{
     Event, LeaveReason, ListedInstance, LoggedEvent, MemberRef, ServiceStatus, TimelineEntry,
     VotingStatus,
 };
-use hivemind_core::duration_text;
-use hivemind_core::internal::{Diagnosis, ProblemSeverity, ProblemSubject};
 use hivemind_core::time::Timestamp;
+use hivemind_core::{Diagnosis, ProblemSeverity, ProblemSubject, duration_text};
 use ring::digest::{SHA256, digest};
 
 use crate::history::occurrence::{AdminRequest, Fact, Occurrence, Whereabouts};
@@ -361,8 +360,8 @@ fn of_instance(
 mod tests {
     use hivemind_api::model::ProblemCause;
     use hivemind_core::ids::NodeName;
-    use hivemind_core::internal::{ProblemList, Symptom, SymptomReport};
     use hivemind_core::problem::ProblemKind;
+    use hivemind_core::{ProblemList, Symptom, SymptomReport};
 
     use super::*;
     use crate::history::cursor::Cursor;

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_core::time::Timestamp;
-use hivemind_runtime::internal::{DiskBudget, DiskUse};
+use hivemind_runtime::{DiskBudget, DiskUse};
 use tokio::sync::watch;
 
 use super::selection::Selection;

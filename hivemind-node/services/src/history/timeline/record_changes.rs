@@ -6,9 +6,11 @@ use std::time::Duration;
 use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
-use hivemind_client::internal::{Query, Refused as _, Requests as _, requests, with_secret};
-use hivemind_client::later::{ChangeQuery, Changes, Moment, SESSIONS_TABLE};
-use hivemind_client::{ClientError, Consistency, KeyClient, NodeSide as _, RegionClient};
+use hivemind_client::internal::{
+    ChangeQuery, Changes, KeyClient, Moment, NodeSide as _, Query, Requests as _, SESSIONS_TABLE,
+    requests, with_secret,
+};
+use hivemind_client::{ClientError, Consistency, RegionClient};
 use hivemind_core::printable::Printable;
 use hivemind_core::regions::{
     DEFAULT_TABLE, RUNS_STREAM, ReadStart, Record, Revision, StreamName, SubjectFilter,

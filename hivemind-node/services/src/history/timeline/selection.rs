@@ -1,7 +1,7 @@
 //! Which entries a reader wants, and the page that it gets.
 
 use hivemind_api::model::{Histogram, Timeline, TimelineEntry};
-use hivemind_client::percent_encoded;
+use hivemind_client::internal::percent_encoded;
 use hivemind_core::time::Timestamp;
 use hivemind_sections::catalog::names;
 

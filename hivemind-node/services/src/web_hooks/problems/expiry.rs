@@ -1,10 +1,10 @@
 //! What a hook reports when a credential expires.
 
 use hivemind_api::rfc3339;
-use hivemind_core::internal::{ProblemSeverity, ProblemSubject};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
+use hivemind_core::{ProblemSeverity, ProblemSubject};
 
 use super::ledger::{Entry, Ledger, State};
 use crate::web_hooks::hook::WebHook;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use hivemind_core::internal::{ProblemSeverity, ProblemSubject};
 use hivemind_core::time::Timestamp;
+use hivemind_core::{ProblemSeverity, ProblemSubject};
 use serde::{Deserialize, Serialize};
 
 /// The length of the message in the report of an end, in characters.

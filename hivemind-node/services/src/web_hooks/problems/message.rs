@@ -5,11 +5,10 @@ use std::time::Duration;
 
 use data_encoding::HEXLOWER;
 use hivemind_api::rfc3339;
-use hivemind_core::duration_text;
-use hivemind_core::internal::ProblemSubject;
 use hivemind_core::printable::is_control;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
+use hivemind_core::{ProblemSubject, duration_text};
 use ring::digest::{SHA256, digest};
 use serde_json::{Value, json};
 
@@ -33,7 +32,7 @@ pub(super) fn notification(
     expiry: impl Fn(&str, &Entry) -> Option<String>,
 ) -> Notification {
     let mut entries: Vec<_> = news(ledger).collect();
-    entries.sort_by_key(|(_, entry)| (entry.state, Reverse(entry.severity), entry.since));
+    entries.sort_by_cached_key(|(_, entry)| (entry.state, Reverse(entry.severity), entry.since));
     let list = |belongs: fn(&Entry) -> bool| {
         entries
             .iter()
@@ -200,7 +199,7 @@ mod tests {
                 state: State::Ended(Timestamp(2)),
                 kind: "certificate".to_owned(),
                 subject,
-                severity: hivemind_core::internal::ProblemSeverity::Warning,
+                severity: hivemind_core::ProblemSeverity::Warning,
                 message: String::new(),
                 since: Timestamp(1),
                 affects: Default::default(),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_base::supervisor::{Backoff, TaskOwner as _};
-use hivemind_client::{Consistency, NodeSide as _, RegionClient};
-use hivemind_core::internal::{Diagnosis, ProblemList};
+use hivemind_client::internal::NodeSide as _;
+use hivemind_client::{Consistency, RegionClient};
 use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
+use hivemind_core::{Diagnosis, ProblemList};
 use hivemind_runtime::NodeHandle;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};

@@ -4,12 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hivemind_core::internal::{
-    Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, problem_tolerance,
-};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::codec::MAX_MESSAGE;
+use hivemind_core::{Diagnosis, MORE_PROBLEMS, ProblemSeverity, ProblemSubject, problem_tolerance};
 
 use super::ledger::{Changes, Entry, Ledger, State, news};
 use crate::web_hooks::problem_filter::ProblemFilter;
@@ -104,7 +102,7 @@ impl Timers {
                 .map(|cause| cause.id.clone()),
         );
         causes.retain(|cause| cause.severity >= self.filter.severity);
-        causes.sort_by_key(|cause| Reverse(cause.severity));
+        causes.sort_by_cached_key(|cause| Reverse(cause.severity));
         for ((_, fact), timer) in &mut self.facts {
             if timer.absent.is_zero() {
                 timer.present += elapsed;
@@ -307,7 +305,7 @@ fn beginning(cause: &Diagnosis, known: Option<&Entry>) -> Entry {
 
 #[cfg(test)]
 mod tests {
-    use hivemind_core::internal::ProblemSeverity::{Critical, Notice, Warning};
+    use hivemind_core::ProblemSeverity::{Critical, Notice, Warning};
 
     use super::super::ledger::{apply, confirmation};
     use super::*;

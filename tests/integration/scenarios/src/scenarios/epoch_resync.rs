@@ -67,7 +67,11 @@ fn resync_after_compaction<S: ClusterHarness>(
             == 5
     });
     let floor = cluster.read("voter1").index.next();
-    commit(&mut cluster, "voter1", ControlOperation::AdvanceEpoch { floor });
+    commit(
+        &mut cluster,
+        "voter1",
+        ControlOperation::AdvanceEpoch { floor },
+    );
 
     bring_back(&mut cluster);
     cluster.wait_until("both have resynced into the new epoch", timeout, |views| {

@@ -1,7 +1,7 @@
 //! How nodes leave.
 
 use hivemind_core::machine::HaltReason;
-use hivemind_core::wire::command::{Refusal};
+use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
 

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use hivemind_core::ids::Seq;
 use hivemind_core::view::View;
-use hivemind_core::wire::command::{Outcome};
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::VotingStatus;
 use hivemind_sim::roles;

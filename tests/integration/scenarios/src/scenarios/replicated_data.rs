@@ -5,13 +5,10 @@ use super::{
     voter_count,
 };
 use crate::{ClusterHarness, timeouts};
-use hivemind_records::requests;
-use hivemind_core::regions::{
-    DEFAULT_TABLE, NewRecord,  StreamName,
-    Subject, SubjectFilter,
-};
+use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamName, Subject, SubjectFilter};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::event::LeaveReason;
+use hivemind_records::requests;
 
 const KEY: &str = "settings/colour";
 
@@ -45,8 +42,8 @@ fn get<S: ClusterHarness>(cluster: &mut S, name: &str) -> String {
             limit: 1,
         },
     );
-assert_eq!(page.records.len(), 1, "{page:?}");
-String::from_utf8_lossy(&page.records[0].body).into_owned()
+    assert_eq!(page.records.len(), 1, "{page:?}");
+    String::from_utf8_lossy(&page.records[0].body).into_owned()
 }
 
 /// Any member can read and write them. They survive a restart of all voters, and follow when other

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_core::regions::{
-    RUNS_STREAM, ReadStart, Record, Region, Revision, StreamName, Subject, SubjectFilter,
+    RUNS_STREAM, ReadStart, Record, RegionState, Revision, StreamName, Subject, SubjectFilter,
 };
 use hivemind_core::time::Time;
-use hivemind_records::internal::{Query, Reply};
+use hivemind_records::{Query, Reply};
 
 use super::{RegionReply, ask};
 use crate::checkers::Replicas;
@@ -100,7 +100,7 @@ impl RecordHistory {
     /// Describes a batch that was written twice, or a TTL that ended too early.
     pub(super) fn record(
         &mut self,
-        region: &Region,
+        region: &RegionState,
         now: Time,
         replicas_of: impl Fn(&[u8]) -> Replicas,
     ) -> Result<(), String> {

@@ -12,7 +12,7 @@ use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::run::{MethodName, Rollout, RunId, RunSpec, SignedRun, TargetState};
 use hivemind_core::wire::run_order::{Order, Step};
 use hivemind_core::wire::target_tree::TargetTree;
-use hivemind_records::internal::{Operation, TurnChange};
+use hivemind_records::{Operation, TurnChange};
 
 use super::{DEFAULT_DURATION, NextAction, is_running, is_running_voter};
 use crate::checkers::{Invariant, Violation};

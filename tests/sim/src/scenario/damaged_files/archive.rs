@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hivemind_core::regions::{DEFAULT_TABLE, NewRecord, StreamConfig, StreamName, Subject};
 use hivemind_core::rng::Rng;
-use hivemind_records::internal::{Operation, Reply};
+use hivemind_records::{Operation, Reply};
 
 use crate::checkers::{RegionReply, RegionRequest, Violation};
 use crate::region_clients::Connection;

@@ -1,8 +1,8 @@
 //! Damages a record on all voters. The other streams must go on, and after the salvage all replicas
 //! must be whole and equal.
 
-use hivemind_core::regions::{Region, Revision, StreamName};
-use hivemind_records::internal::Operation;
+use hivemind_core::regions::{RegionState, Revision, StreamName};
+use hivemind_records::Operation;
 use hivemind_records::repair::Loss;
 use hivemind_records::store::Files as _;
 
@@ -55,7 +55,7 @@ impl ScenarioRun<'_> {
     fn damage_a_record_everywhere(
         &mut self,
         voters: &[Slot],
-        region: &Region,
+        region: &RegionState,
     ) -> Result<(), Violation> {
         let records = state_of(region)
             .intact_records()
@@ -83,7 +83,7 @@ impl ScenarioRun<'_> {
     fn wait_for_other_streams(
         &mut self,
         voters: &[Slot],
-        region: &Region,
+        region: &RegionState,
         damaged: &StreamName,
     ) -> Result<(), Violation> {
         // The loss must also survive a restart, or a catch-up.
@@ -118,7 +118,7 @@ impl ScenarioRun<'_> {
         &mut self,
         voters: &[Slot],
         loss: Loss,
-        backup: Option<&Region>,
+        backup: Option<&RegionState>,
     ) -> Result<(), Violation> {
         let Loss {
             stream,

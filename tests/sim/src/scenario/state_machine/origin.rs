@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_core::cluster_state::ClusterState;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{self, FeatureName};
+use hivemind_core::wire::feature;
 
 use crate::checkers::Violation;
 use crate::node::NodeKind;
@@ -24,7 +24,7 @@ const ATTEMPT_TIME: Duration = Duration::from_secs(2);
 enum Origin {
     /// An operator creates it in a cluster of daemons.
     Created,
-    /// Applications with version 0.1.2 have founded the cluster, so the state machine has no entry
+    /// Applications with version 0.1.2 or older have founded the cluster, so the state machine has no entry
     /// at first.
     Adopted,
     /// Applications have founded the cluster.
@@ -44,8 +44,14 @@ impl ScenarioRun<'_> {
         }
         for slot in self.slots(|node| node.kind == NodeKind::Voter) {
             self.world.set_program(slot, Some(Program::First));
-            self.world
-                .set_former_release(slot, origin == Origin::Adopted);
+            if origin == Origin::Adopted {
+                let missing: &[&str] = if self.options.seed.is_multiple_of(2) {
+                    &feature::GATED
+                } else {
+                    &[feature::V0_1_3, feature::V0_1_4, feature::V0_1_5]
+                };
+                self.world.set_missing_features(slot, missing);
+            }
         }
     }
 
@@ -91,30 +97,19 @@ impl ScenarioRun<'_> {
         self.wait_until_healthy()
     }
 
-    /// The voters get version 0.1.3. Some of them crash or are partitioned while they adopt the
-    /// state machine.
+    /// All voters crash, so that their logs end differently, and start with this version. Some of
+    /// them crash or are partitioned around the gate, and while they adopt the state machine.
     fn upgrade_cluster(&mut self) -> Result<(), Violation> {
         let voters = self.voters();
+        self.run_with_delays(Duration::from_secs(3))?;
         for &slot in &voters {
-            self.run_with_delays(Duration::from_secs(3))?;
-            self.world.set_former_release(slot, false);
-            self.restart_with(slot, Some(Program::First))?;
-            self.wait_until_healthy()?;
+            self.run_for_millis(0, 50)?;
+            self.world.kill(slot);
+            self.world.set_missing_features(slot, &[]);
         }
-        assert!(
-            self.world
-                .cluster_state()
-                .is_some_and(|state| state.regions().is_empty()),
-            "an entry needs the feature"
-        );
-        let feature = FeatureName::new(feature::V0_1_3).expect("a valid name");
-        self.propose_until(
-            &ControlOperation::EnableFeature {
-                feature: feature.clone(),
-            },
-            |state| state.features().contains(&feature),
-        )?;
-        for _ in 0..self.rng.below(5) {
+        self.start_stopped_nodes()?;
+        self.run_for_millis(0, 4_000)?;
+        for _ in 0..self.rng.below(8) {
             self.run_for_millis(0, 400)?;
             let slot = self.rng.sample(&voters, 1)[0];
             match self.rng.below(4) {
@@ -126,6 +121,14 @@ impl ScenarioRun<'_> {
         self.run_for_millis(0, 5_000)?;
         self.world.heal();
         self.start_stopped_nodes()?;
+        let has_passed = |world: &World| {
+            world
+                .cluster_state()
+                .is_some_and(ClusterState::has_passed_gate)
+        };
+        if !self.wait_until(ATTEMPT_TIME * ATTEMPTS, has_passed)? {
+            return Err(self.lost_region("the cluster does not pass the gate"));
+        }
         self.wait_until_healthy()
     }
 

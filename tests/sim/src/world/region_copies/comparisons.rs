@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use hivemind_core::ids::GroupId;
-use hivemind_core::internal::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
 use hivemind_core::machine::MachineInput;
+use hivemind_core::{ComparisonFinding, ComparisonStatus, CopyChoice, comparison};
 
 use crate::checkers::{CheckContext, DifferenceReport, EqualCopiesChecker, Invariant, Violation};
 use crate::network::Slot;

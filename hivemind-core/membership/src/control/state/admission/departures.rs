@@ -75,7 +75,8 @@ impl AdmissionState {
         let is_ephemeral = self.ephemeral.has_host(key);
         // Older voters mark only the names of ephemeral hosts. The operation that removes a mark
         // needs `hosts-2`.
-        if is_ephemeral || (cluster_state.has_rules_of_0_1_3() && cluster_state.keeps_absent_hosts())
+        if is_ephemeral
+            || (cluster_state.has_rules_of_0_1_3() && cluster_state.keeps_absent_hosts())
         {
             self.ephemeral.vacate(enrolled.name.clone());
         }

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::wire::command::{Refusal};
 use hivemind_types::ids::PublicKey;
+use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::feature::FeatureName;
 use hivemind_types::wire::imbl_serde;
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::site::{Location, SiteName};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
-
 
 /// Only voters and learners know these. Empty without the feature `sites`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -9,7 +9,6 @@ mod gone_hosts;
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Refusal, check_token};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeName, PublicKey, SectionKind};
@@ -19,6 +18,7 @@ use hivemind_types::wire::access::{
     AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS,
     NodePermissions, SignedEnrollment, Token,
 };
+use hivemind_types::wire::command::{Refusal, check_token};
 use hivemind_types::wire::ephemeral::{check_ephemeral_token, refuse_votes};
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::grants::Grants;
@@ -470,10 +470,7 @@ impl AdmissionState {
                 "a host has at most {MAX_ROLES} regions and {MAX_ROLES} roles, with {MAX_ROLES} section kinds each"
             ));
         }
-        let enrolled = self
-            .enrolled_keys
-            .get(&key)
-            .ok_or(Refusal::NotEnrolled)?;
+        let enrolled = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?;
         if enrolled.token.is_none() {
             return invalid("this host created the cluster and may do everything; change its settings, and restart it".into());
         }
@@ -493,10 +490,7 @@ impl AdmissionState {
                     "the host may vote now; first remove `voter = true` from its settings, and restart it".into(),
                 );
             }
-            Err(
-                Refusal::RoleNotAdmitted { role }
-                | Refusal::KindNotAdmitted { role, .. },
-            ) => {
+            Err(Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. }) => {
                 return invalid(format!(
                     "the host performs the role {role} now; first remove it from its settings, and restart it"
                 ));
@@ -589,10 +583,7 @@ impl AdmissionState {
         if self.policy == AdmissionPolicy::Open && !self.ephemeral.needs_enrollment(key) {
             return Ok(());
         }
-        let enrolled = self
-            .enrolled_keys
-            .get(key)
-            .ok_or(Refusal::NotEnrolled)?;
+        let enrolled = self.enrolled_keys.get(key).ok_or(Refusal::NotEnrolled)?;
         if enrolled.name != *name {
             return Err(Refusal::EnrolledAs {
                 name: enrolled.name.clone(),

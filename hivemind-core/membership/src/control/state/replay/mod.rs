@@ -6,8 +6,8 @@ mod first_release;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::feature::{FeatureName, SITES, TIMING};
 use hivemind_types::wire::event::Event;
+use hivemind_types::wire::feature::{FeatureName, SITES, TIMING};
 use hivemind_types::wire::member_info::MAX_ROLES;
 
 pub use self::first_release::{ConversionError, Founders, cached_addresses, convert_log};
@@ -47,7 +47,9 @@ fn check_role_limit(state: &ClusterState, operation: &ControlOperation) -> Resul
     };
     if roles > MAX_ROLES && !state.has_rules_of_0_1_3() {
         return Err(Refusal::Invalid {
-            reason: format!("a host has at most {MAX_ROLES} roles and regions together, until the upgrade is complete"),
+            reason: format!(
+                "a host has at most {MAX_ROLES} roles and regions together, until the upgrade is complete"
+            ),
         });
     }
     Ok(())
@@ -55,10 +57,14 @@ fn check_role_limit(state: &ClusterState, operation: &ControlOperation) -> Resul
 
 /// The event whose detail is a change of the times.
 pub(super) fn event_of_timing() -> Event {
-    Event::FeatureEnabled { feature: FeatureName::known(TIMING) }
+    Event::FeatureEnabled {
+        feature: FeatureName::known(TIMING),
+    }
 }
 
 /// The event whose detail is a change of the settings of a site.
 pub(super) fn event_of_site() -> Event {
-    Event::FeatureEnabled { feature: FeatureName::known(SITES) }
+    Event::FeatureEnabled {
+        feature: FeatureName::known(SITES),
+    }
 }

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, ProposalId};
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::member_info::JoinRequest;
 use protobuf::Message as _;
@@ -129,10 +129,7 @@ impl Network {
         let key = join_request.key;
         let nonce = join_request.nonce;
         let outcome = self.propose_and_wait(through, signed(join_request));
-        assert!(
-            matches!(outcome, Outcome::Committed { .. }),
-            "{outcome:?}"
-        );
+        assert!(matches!(outcome, Outcome::Committed { .. }), "{outcome:?}");
         let node = self
             .control(through)
             .granted_node(key, nonce)

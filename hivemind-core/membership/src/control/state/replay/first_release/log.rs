@@ -2,13 +2,13 @@
 
 use hivemind_raft::log_entry::{self, EntryContent};
 use hivemind_raft::{StateMachine as _, log_of_snapshot};
-use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::error::SnapshotError;
 use hivemind_types::ids::GroupId;
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{AdmissionPolicy, EnrollmentInfo, NodePermissions, Token};
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{Outcome, Proposal};
 use protobuf::Message as _;
 use raft::eraftpb::{Entry, HardState, Snapshot};
 use serde::Serialize;

@@ -20,19 +20,19 @@ mod old_rules;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::ids::{BootNonce, Index, NodeId, ProposalId};
 use hivemind_types::keys::{self, Keys};
 use hivemind_types::wire::access::EnrollmentInfo;
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LogEvent;
 
 pub use self::log::{ConversionError, convert_log};
+use crate::control::ControlPlane;
 use crate::control::state::ReplicatedState;
 use crate::control::state::stored_events::StoredEvents;
-use crate::control::ControlPlane;
 
 /// The normal form remembers this many proposals. The rest of the recent outcomes is reserved for
 /// the founders.
@@ -88,7 +88,10 @@ impl ReplicatedState {
 
     /// Keeps the normal form after a change of the voters, which is the same in both versions.
     /// Returns the events to publish.
-    pub(in crate::control::state) fn keep_normal_form(&mut self, events: Vec<LogEvent>) -> Vec<LogEvent> {
+    pub(in crate::control::state) fn keep_normal_form(
+        &mut self,
+        events: Vec<LogEvent>,
+    ) -> Vec<LogEvent> {
         if !self.is_converting() {
             return events;
         }
@@ -183,7 +186,7 @@ impl ControlPlane {
 pub fn cached_addresses(bytes: &[u8]) -> Option<(usize, Index, Vec<SocketAddr>)> {
     let (mut state, length) =
         codec::decode_prefix::<formats::ClusterState, { log::MAX_BYTES }>(bytes).ok()?;
-    state.members.sort_by_key(|member| {
+    state.members.sort_by_cached_key(|member| {
         state
             .raft_members
             .iter()

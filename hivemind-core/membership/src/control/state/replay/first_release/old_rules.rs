@@ -6,12 +6,12 @@
 
 use std::collections::BTreeSet;
 
-use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::ids::{Digest256, NodeId, PublicKey};
 use hivemind_types::keys::{Keys, Purpose, Signature};
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{Enrollment, SignedEnrollment};
 use hivemind_types::wire::codec;
+use hivemind_types::wire::command::{Outcome, Proposal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::FeatureName;
@@ -151,16 +151,14 @@ pub(super) fn apply(
             update_features(state, *node, features)
         }
         // Today, this would mark a voter as failed.
-        ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => state
-            .cluster_state
-            .require_member(*node)
-            .map(|_| {
+        ControlOperation::AnnounceRestart { node, grace } if grace.is_zero() => {
+            state.cluster_state.require_member(*node).map(|_| {
                 Some(Event::Restarting {
                     node: *node,
                     until: state.log_time,
                 })
             })
-            ,
+        }
         ControlOperation::Enroll(_) => state
             .decide(&proposal.command, &AlreadyVerified)
             .map(event_of),
