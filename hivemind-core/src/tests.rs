@@ -6,7 +6,7 @@ use hivemind_membership::fixture::cluster_state;
 use hivemind_membership::protocol::frame::{self, Header};
 use hivemind_membership::protocol::message::{ClusterSnapshot, GroupOutcome};
 use hivemind_membership::storage;
-use hivemind_records::layouts::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
+use hivemind_records::fixture::{RegionAnswer, RegionCommand, RegionQuery, RegionResult};
 use hivemind_types::testing::{Format, Sampler};
 use serde::{Deserialize, Serialize};
 

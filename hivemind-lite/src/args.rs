@@ -16,9 +16,9 @@ use crate::roles::{
 /// The default port of the first DNS server.
 const DNS_PORT: u16 = 5300;
 /// Voters are named with this prefix and a number.
-pub const VOTER_PREFIX: &str = "voter";
+pub(crate) const VOTER_PREFIX: &str = "voter";
 /// DNS servers are named with this prefix and a number.
-pub const DNS_PREFIX: &str = "dns";
+pub(crate) const DNS_PREFIX: &str = "dns";
 
 /// Run a whole hivemind cluster in one process.
 ///

@@ -269,7 +269,7 @@ impl DataFolder {
     ///
     /// # Errors
     /// The directory cannot be written.
-    pub fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
+    pub(crate) fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
         let path = self.path.join(BOOTSTRAPPED_FILE);
         atomic_file::replace(&path, b"").map_err(|error| DataFolderError::new(&path, error))?;
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
@@ -286,7 +286,7 @@ impl DataFolder {
     /// # Errors
     /// The directory cannot be written, or contains nodes that may belong to a cluster. These are
     /// not deleted.
-    pub fn begin_bootstrap(&self) -> Result<(), DataFolderError> {
+    pub(crate) fn begin_bootstrap(&self) -> Result<(), DataFolderError> {
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
         if !bootstrapping.exists()
             && let Some(node) = self.node_names()?.into_iter().next()
@@ -312,7 +312,7 @@ impl DataFolder {
     ///
     /// # Errors
     /// The running voters would not be a majority, or the directory cannot be read.
-    pub fn unused_voters(&self, run: u16) -> Result<Vec<String>, DataFolderError> {
+    pub(crate) fn unused_voters(&self, run: u16) -> Result<Vec<String>, DataFolderError> {
         let number = |name: &String| name.strip_prefix(VOTER_PREFIX)?.parse::<u16>().ok();
         let stored: Vec<(u16, String)> = self
             .node_names()?
@@ -378,7 +378,7 @@ impl DataFolder {
     ///
     /// # Errors
     /// The directory cannot be written.
-    pub fn save_addresses(
+    pub(crate) fn save_addresses(
         &self,
         addresses: &BTreeMap<NodeName, SocketAddr>,
     ) -> Result<(), DataFolderError> {

@@ -112,7 +112,7 @@ impl ExampleProxy {
     }
 
     /// The lines for the message after the start.
-    pub fn ready_message(&self, hosts: &[HostDefinition]) -> String {
+    pub(crate) fn ready_message(&self, hosts: &[HostDefinition]) -> String {
         let names: Vec<&String> = hosts
             .iter()
             .flat_map(|host| &host.http.section.routes)

@@ -12,28 +12,6 @@ use hivemind_sections::catalog::ServiceEntry;
 use crate::cluster::StartupProgress;
 use crate::display::count;
 
-/// Formats the message after this `progress`, for a cluster with these voters, DNS servers, HTTP
-/// address and hosts. `zone` is the cluster's own zone, and `duration` the time that the start
-/// took.
-pub fn ready_message(
-    progress: &StartupProgress,
-    voters: usize,
-    dns_servers: &[SocketAddr],
-    http: SocketAddr,
-    hosts: &[HostDefinition],
-    zone: &str,
-    duration: Duration,
-) -> String {
-    let summary = Summary {
-        voters,
-        dns_servers,
-        http,
-        hosts,
-        duration,
-    };
-    summary.to_text(progress) + &summary.queries(zone)
-}
-
 /// A cluster that has started.
 pub(crate) struct Summary<'a> {
     pub(crate) voters: usize,
@@ -161,15 +139,14 @@ mod tests {
     }
 
     fn message(progress: &StartupProgress, server: &str, hosts: &[HostDefinition]) -> String {
-        ready_message(
-            progress,
-            1,
-            &[server.parse().unwrap()],
-            "127.0.0.1:6553".parse().unwrap(),
+        let summary = Summary {
+            voters: 1,
+            dns_servers: &[server.parse().unwrap()],
+            http: "127.0.0.1:6553".parse().unwrap(),
             hosts,
-            "hive.",
-            Duration::ZERO,
-        )
+            duration: Duration::ZERO,
+        };
+        summary.to_text(progress) + &summary.queries("hive.")
     }
 
     fn complete() -> StartupProgress {

@@ -28,7 +28,7 @@ use crate::stop_signals::StopSignals;
 /// The exit status after a failure.
 const FAILURE: u8 = 1;
 /// The exit status for invalid arguments.
-pub const USAGE_ERROR: u8 = 2;
+pub(crate) const USAGE_ERROR: u8 = 2;
 
 /// If the start takes longer, the prompt appears, and a message shows what is missing, again after
 /// each such interval.

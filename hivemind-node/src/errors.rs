@@ -7,7 +7,10 @@ pub use hivemind_base::config_file::CommandError;
 pub use hivemind_core::{
     error::{NameError, UnknownData},
     machine::{PublishError, StartError},
-    wire::{access::LabelError, command::Refusal, grants::TooManyGrants, timing::TimingError},
+    wire::{
+        access::LabelError, certificate_authority::CertificateLengthError, command::Refusal,
+        grants::TooManyGrants, timing::TimingError,
+    },
 };
 #[doc(inline)]
 pub use hivemind_pki::{CaError, CertificateFileError, node_keys::KeyError};

@@ -33,10 +33,10 @@ pub use hivemind_core::{
     view::{Availability, Condition, View, ViewChanges},
     wire::{
         access::{
-            AdmissionChange, CredentialChange, CredentialId, Label, NodePermissions, Right,
-            RolePermissions,
+            AdmissionChange, Credential, CredentialChange, CredentialId, Label, NodePermissions,
+            Right, RolePermissions,
         },
-        certificate_authority::CaChange,
+        certificate_authority::{CaChange, CertificateBytes, NextCa},
         command::Outcome,
         event::{Event, LeaveReason, VotingStatus},
         feature::FeatureName,

@@ -25,6 +25,7 @@
 
 #[doc(inline)]
 pub use hivemind_core::{
+    keys::{Keys, Purpose, Signature},
     regions::{Cancellation, RunChanges, RunSummary, Target},
     runs::{AllowRule, AllowRuleError},
     wire::{

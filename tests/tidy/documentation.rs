@@ -307,7 +307,7 @@ fn unlisted_metrics(files: &[File]) -> Vec<Finding> {
     for file in files
         .iter()
         .filter(is_product)
-        .filter(|file| file.is_rust() && !file.is_test() && !file.path.contains("/legacy"))
+        .filter(|file| file.is_rust() && !file.is_test())
     {
         let literals = file
             .text

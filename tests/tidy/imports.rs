@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::released_modules::without_released_exports;
 use super::tracked_files::{File, Finding};
 use super::{assert_no_findings, assert_rule_detects, rust_source};
 
@@ -20,8 +19,6 @@ const SUBSYSTEMS: [&str; 9] = [
     "configs",
     "role",
 ];
-/// Exports items of `hivemind-membership` under the paths that releases have promised.
-const RELEASED_PATHS: &str = "hivemind-core/src/released/paths.rs";
 /// The only files that name the crates of roles: the lists of the daemon, of hivemind-lite and of
 /// the simulator.
 const ROLE_LISTS: [&str; 3] = [
@@ -149,7 +146,7 @@ fn circular_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .collect();
     let mut imports: BTreeMap<Vec<String>, BTreeMap<Vec<String>, &File>> = BTreeMap::new();
     for (file, own) in &modules {
-        for path in imported_paths(&without_released_exports(file), own) {
+        for path in imported_paths(&rust_source::production_code(file), own) {
             let common = own
                 .iter()
                 .zip(&path)
@@ -229,9 +226,9 @@ fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
             })
             .collect::<Vec<_>>()
     };
-    // `released` is above the machine: it converts for all modules, and none imports it.
+
     let may_import_all = |file: &&File| {
-        ["machine/", "released/", "lib.rs"]
+        ["machine/", "lib.rs"]
             .iter()
             .any(|top| file.path[source.len()..].starts_with(top))
     };
@@ -239,46 +236,6 @@ fn subsystem_imports_in(files: &[File], source: &str) -> Vec<Finding> {
         .filter(|file| !may_import_all(file))
         .flat_map(check)
         .collect()
-}
-
-/// The modules of [`RELEASED_PATHS`].
-fn released_paths() -> Vec<&'static str> {
-    let file = super::tracked_files::tracked_files()
-        .iter()
-        .find(|file| file.path == RELEASED_PATHS)
-        .expect("the core has its released paths");
-    file.text
-        .lines()
-        .filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(" {"))
-        .collect()
-}
-
-/// Finds code of the core that reaches `hivemind-membership` under another name: through a released
-/// path, or through a private alias.
-fn find_aliases_of_membership(files: &[File]) -> Vec<Finding> {
-    let released = released_paths();
-    let check = |file: &File| {
-        let inside = &file.path[CORE.len()..];
-        let code = rust_source::without_comments(file);
-        if inside == "lib.rs" || file.path == RELEASED_PATHS {
-            return file.lines(code, "only exports belong here", |line| {
-                line.contains("use hivemind_membership")
-                    && !line.trim_start().starts_with("pub use")
-            });
-        }
-        imported_paths(code, &module_path(inside))
-            .into_iter()
-            .filter_map(|path| path.into_iter().next())
-            .filter(|name| released.contains(&name.as_str()))
-            .map(|name| {
-                file.finding(
-                    None,
-                    format!("crate::{name} is a released path; import from hivemind_membership"),
-                )
-            })
-            .collect()
-    };
-    rust_files_in(files, CORE).flat_map(check).collect()
 }
 
 /// Finds items of the server that the CLI could reach through the daemon.
@@ -429,37 +386,6 @@ fn subsystems_do_not_import_each_other() {
         ],
     );
     assert_no_findings(find_subsystem_imports);
-}
-
-#[test]
-fn the_core_imports_membership_by_its_real_names() {
-    let inside = "hivemind-core/src/machine/a.rs";
-    assert_rule_detects(
-        find_aliases_of_membership,
-        &[
-            (inside, "use crate::membership::Membership;\n"),
-            (inside, "use crate::{ids, storage::Write};\n"),
-            ("hivemind-core/src/tests.rs", "use super::frame::Header;\n"),
-            (
-                "hivemind-core/src/lib.rs",
-                "use hivemind_membership::sites;\n",
-            ),
-            (
-                RELEASED_PATHS,
-                "pub(crate) use hivemind_membership::events::EventPace;\n",
-            ),
-        ],
-        &[
-            (inside, "use hivemind_membership::swim::Membership;\n"),
-            (inside, "use super::message::Request;\n"),
-            (inside, "/// See [`crate::storage::Lane`].\n"),
-            (
-                RELEASED_PATHS,
-                "pub use hivemind_membership::events::EventLog;\n",
-            ),
-        ],
-    );
-    assert_no_findings(find_aliases_of_membership);
 }
 
 #[test]

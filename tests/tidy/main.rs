@@ -8,9 +8,10 @@ mod documentation;
 mod floors;
 mod forbidden_code;
 mod imports;
+mod old_formats;
 
 mod region_requests;
-mod released_modules;
+
 mod rust_source;
 mod supervised_tasks;
 mod text_files;

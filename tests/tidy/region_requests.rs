@@ -11,7 +11,7 @@ fn is_inside(file: &File) -> bool {
     let is_exempt = file
         .path
         .split(['/', '.'])
-        .any(|part| matches!(part, "codec" | "released" | "tests"));
+        .any(|part| matches!(part, "codec" | "fixture.rs" | "tests"));
     is_product && !is_exempt && !file.path.starts_with("hivemind-core/types/")
 }
 

@@ -1,4 +1,4 @@
-//! The page about upgrades explains each feature that a cluster can enable.
+//! The page about upgrades explains each feature that an operator can hold back.
 
 use hivemind_core::wire::feature;
 
@@ -7,15 +7,20 @@ use super::{assert_no_findings, assert_rule_detects};
 
 const PAGE: &str = "docs/guides/upgrading.md";
 
+fn optional_features() -> impl Iterator<Item = &'static str> {
+    let names = feature::ALL.iter().map(|(name, _)| *name);
+    names.filter(|name| !feature::GATED.contains(name))
+}
+
 fn unexplained_features(files: &[File]) -> Vec<Finding> {
     let has_row = |name: &str| {
         files
             .iter()
             .any(|file| file.path == PAGE && file.text.contains(&format!("\n| `{name}` |")))
     };
-    let missing = feature::ALL.iter().filter(|(name, _)| !has_row(name));
+    let missing = optional_features().filter(|name| !has_row(name));
     missing
-        .map(|(name, _)| {
+        .map(|name| {
             File::new(PAGE, "").finding(None, format!("has no row for the feature `{name}`"))
         })
         .collect()
@@ -23,9 +28,8 @@ fn unexplained_features(files: &[File]) -> Vec<Finding> {
 
 #[test]
 fn the_page_about_upgrades_explains_each_feature() {
-    let rows: Vec<String> = feature::ALL
-        .iter()
-        .map(|(name, _)| format!("\n| `{name}` |"))
+    let rows: Vec<String> = optional_features()
+        .map(|name| format!("\n| `{name}` |"))
         .collect();
     assert_rule_detects(
         unexplained_features,

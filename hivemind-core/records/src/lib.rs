@@ -18,6 +18,8 @@
 //! which revision it is complete, and whether records were removed that the reader has not seen.
 
 mod file_jobs;
+#[cfg(any(test, feature = "testing"))]
+pub mod fixture;
 mod handlers;
 mod model;
 mod region;
@@ -71,8 +73,6 @@ pub use request::access::{ANONYMOUS, CredentialTie, MemberTie};
 pub use request::browse::{ChangeQuery, Changes, Folder, Moment};
 pub use request::entries::{Entries, EntryQuery};
 pub use request::key_rights::check_registry_key;
-#[cfg(any(test, feature = "testing"))]
-pub use request::layouts;
 pub use request::private_logs::{PRIVATE_LOGS, SYSLOG_CONSUMERS, refuse_private_log};
 pub use request::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_path};
 pub use request::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};

@@ -13,7 +13,7 @@ pub const MAX_LABEL: usize = 63;
 pub const MAX_NAME: usize = 255;
 /// Maximum length of a service name or tag, in bytes. SRV names put a `_` before it, and the result
 /// must still be a label.
-pub const MAX_SERVICE_LABEL: usize = MAX_LABEL - 1;
+pub(crate) const MAX_SERVICE_LABEL: usize = MAX_LABEL - 1;
 
 /// Why a text is not a valid DNS name or label.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

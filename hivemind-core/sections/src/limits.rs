@@ -22,13 +22,13 @@ pub const MAX_INSTANCES: usize = 1024;
 /// Maximum number of checks per host.
 pub const MAX_CHECKS: usize = 2048;
 /// Maximum number of checks that count for all instances of a host.
-pub const MAX_HOST_CHECKS: usize = 512;
+pub(crate) const MAX_HOST_CHECKS: usize = 512;
 /// Maximum number of tags per host that are in DNS. Each creates names with all addresses of the
 /// host, in each DNS server.
 pub const MAX_DNS_TAGS: usize = 8192;
 /// Maximum size of all services of a host as JSON, in bytes. Compressed, they must also fit into a
 /// section.
-pub const MAX_SERVICES_TEXT: usize = 2 << 20;
+pub(crate) const MAX_SERVICES_TEXT: usize = 2 << 20;
 /// Maximum number of services in a [`ServiceSection`].
 pub const MAX_SERVICES: usize = 256;
 /// Maximum number of tags per service.
@@ -49,7 +49,7 @@ pub const MAX_SERVER_NAMES_PER_HOST: usize = 256;
 /// Maximum number of response headers per host, over all its HTTP routes and their server names.
 pub const MAX_HEADERS_PER_HOST: usize = 1024;
 /// Maximum size of the path of an HTTP route, in bytes. nginx 1.22 confuses longer ones.
-pub const MAX_PATH: usize = 255;
+pub(crate) const MAX_PATH: usize = 255;
 /// Response headers that decide how a response is read. A wrong one could mix up the responses of
 /// several server names.
 const FRAMING_HEADERS: [&str; 7] = [
@@ -64,7 +64,7 @@ const FRAMING_HEADERS: [&str; 7] = [
 /// Maximum number of response headers per HTTP route.
 pub const MAX_HEADERS: usize = 32;
 /// Maximum size of the value of a header in an HTTP route, in bytes.
-pub const MAX_HTTP_TEXT: usize = 1024;
+pub(crate) const MAX_HTTP_TEXT: usize = 1024;
 /// Maximum number of DNS records per host.
 pub const MAX_RECORDS: usize = 1024;
 /// Maximum time to live of a record, in seconds (RFC 2181 section 8).

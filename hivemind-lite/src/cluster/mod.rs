@@ -114,7 +114,7 @@ impl Cluster {
     /// Applies a change of the host files: starts, updates and removes hosts. Does not wait until
     /// the cluster has accepted new or removed members. Changes take effect in the order of the
     /// calls.
-    pub async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
+    pub(crate) async fn apply_update(self: &Arc<Self>, mut change: FolderUpdate) {
         self.start_hosts_with_invalid_files(&change).await;
         self.report_file_errors(&change);
         // The corrected content of a file replaces what the host published before. If the file was
@@ -230,7 +230,7 @@ impl Cluster {
     }
 
     /// The names of all nodes.
-    pub fn node_names(&self) -> Vec<String> {
+    pub(crate) fn node_names(&self) -> Vec<String> {
         self.supervisors()
             .iter()
             .map(|supervisor| supervisor.definition.name.to_string())

@@ -170,7 +170,7 @@ impl Cluster {
     ///
     /// # Errors
     /// The data directory cannot be written.
-    pub fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
+    pub(crate) fn mark_bootstrapped(&self) -> Result<(), DataFolderError> {
         self.shared.save_addresses();
         self.shared.data_folder.mark_bootstrapped()
     }

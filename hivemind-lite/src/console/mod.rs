@@ -72,7 +72,7 @@ impl LineReader {
     ///
     /// # Errors
     /// The terminal does not support a line editor, or the thread cannot be started.
-    pub fn start_editor(
+    pub(crate) fn start_editor(
         output: &'static TerminalOutput,
         nodes: impl Fn() -> Vec<String> + Send + 'static,
     ) -> io::Result<Self> {
@@ -113,7 +113,7 @@ impl LineReader {
     }
 
     /// Whether a user types the lines at a terminal.
-    pub fn has_editor(&self) -> bool {
+    pub(crate) fn has_editor(&self) -> bool {
         self.editor.is_some()
     }
 }

@@ -99,7 +99,7 @@ impl NodeOverview {
     }
 
     /// Whether the node sees no quorum of voters.
-    pub fn sees_no_quorum(&self) -> bool {
+    pub(crate) fn sees_no_quorum(&self) -> bool {
         self.status
             .as_ref()
             .is_some_and(|status| status.condition.degraded)
@@ -117,7 +117,7 @@ impl Overview {
     }
 
     /// The view with the latest position. Views of connected nodes and of voters have priority.
-    pub fn best_view(&self) -> Option<&Arc<View>> {
+    pub(crate) fn best_view(&self) -> Option<&Arc<View>> {
         let candidates = self
             .nodes
             .iter()
@@ -169,7 +169,7 @@ pub fn count(number: usize, noun: &str) -> String {
 }
 
 /// Joins names with commas. After five names, it only gives the number of the others.
-pub fn short_list(names: &[String]) -> String {
+pub(crate) fn short_list(names: &[String]) -> String {
     const MAX_NAMES: usize = 5;
     match names.len().checked_sub(MAX_NAMES) {
         Some(more @ 1..) => format!("{} and {more} more", names[..MAX_NAMES].join(", ")),

@@ -102,13 +102,13 @@ impl TerminalOutput {
     }
 
     /// Whether a user sits at a terminal and sees all output.
-    pub fn is_interactive(&self) -> bool {
+    pub(crate) fn is_interactive(&self) -> bool {
         self.is_interactive
     }
 
     /// Sets the status line: the last line of the terminal, below all other output. Does nothing
     /// without a terminal, or while there is a line editor.
-    pub fn set_status_line(&self, text: &str) {
+    pub(crate) fn set_status_line(&self, text: &str) {
         if self.is_interactive {
             self.terminal.write(OutputItem::StatusLine(text.to_owned()));
         }
@@ -116,13 +116,13 @@ impl TerminalOutput {
 
     /// Prints all further output with the printer of a line editor, which keeps it above the line
     /// that the user edits.
-    pub fn start_editor(&self, printer: Box<dyn ExternalPrinter + Send>) {
+    pub(crate) fn start_editor(&self, printer: Box<dyn ExternalPrinter + Send>) {
         self.terminal
             .write(OutputItem::StartEditor(EditorPrinter(printer)));
     }
 
     /// Erases the line that the user edits, and no longer uses the line editor.
-    pub fn stop_editor(&self) {
+    pub(crate) fn stop_editor(&self) {
         self.terminal.write(OutputItem::StopEditor);
     }
 
@@ -135,7 +135,7 @@ impl TerminalOutput {
     }
 
     /// Returns `text` in a colour if standard output shows colours.
-    pub fn colour_text(&self, colour: Colour, text: &str) -> String {
+    pub(crate) fn colour_text(&self, colour: Colour, text: &str) -> String {
         in_colour(colour, text, self.stdout_has_colours)
     }
 
@@ -155,7 +155,7 @@ impl fmt::Debug for EditorPrinter {
 }
 
 /// Escapes control characters, which could come from file names and change the terminal.
-pub fn escape_control_characters(text: &str) -> String {
+pub(crate) fn escape_control_characters(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
         match character {

@@ -106,7 +106,7 @@ impl OwnMembership<'_> {
 }
 
 /// The features of a node, and its location if the cluster knows sites.
-pub fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSet<FeatureName> {
+pub(crate) fn declared_features(settings: &Settings, has_sites: bool) -> BTreeSet<FeatureName> {
     settings
         .features
         .iter()

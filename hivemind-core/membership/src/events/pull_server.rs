@@ -108,7 +108,7 @@ impl PullRateLimit {
 impl EventLog {
     /// Whether `peer` may get a response of this size now. If so, it counts as sent. Snapshots and
     /// pulls share the limit.
-    pub fn use_rate_limit(&mut self, peer: NodeId, bytes: usize, ctx: &Context<'_>) -> bool {
+    pub(crate) fn use_rate_limit(&mut self, peer: NodeId, bytes: usize, ctx: &Context<'_>) -> bool {
         let is_allowed = self
             .rate_limit
             .check(peer, &ctx.settings.events, ctx.now.time)
@@ -186,7 +186,7 @@ impl EventLog {
 
     /// The events for a former member that knows the log up to `index`. They include the end of its
     /// membership. `None` if they are not available or not signed.
-    pub fn events_for_former_member(
+    pub(crate) fn events_for_former_member(
         &mut self,
         index: Index,
         ctx: &Context<'_>,

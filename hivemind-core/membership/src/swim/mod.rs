@@ -222,7 +222,7 @@ impl Membership {
     }
 
     /// Adds a member of this node's neighborhood.
-    pub fn neighbor_joined(&mut self, node: NodeId, ctx: &mut Context<'_>) {
+    pub(crate) fn neighbor_joined(&mut self, node: NodeId, ctx: &mut Context<'_>) {
         if let Some(instance) = &mut self.instance {
             instance.add_peers(&[node], ctx);
         }

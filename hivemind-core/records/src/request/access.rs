@@ -295,7 +295,7 @@ impl Access<'_> {
     /// Whether the request may change a stream in this name. That is the label of its credential,
     /// or the name of the host, alone or at the end: `user 0 on web1`. With the permission
     /// [`Right::Admin`], every name is possible.
-    pub fn may_act_as(&self, name: &str, stream: &str) -> bool {
+    pub(crate) fn may_act_as(&self, name: &str, stream: &str) -> bool {
         self.check(Right::Admin, stream).is_ok()
             || match self.holder {
                 Holder::Internal => true,

@@ -10,8 +10,6 @@ pub(crate) mod declaration;
 pub(crate) mod entries;
 pub(crate) mod error;
 pub(crate) mod key_rights;
-#[cfg(any(test, feature = "testing"))]
-pub mod layouts;
 pub(crate) mod limits;
 pub(crate) mod operations;
 pub(crate) mod private_logs;

@@ -1,12 +1,12 @@
 //! The bytes of requests, replies and refusals.
 //!
-//! The types in [`layouts`] are the reference for the codec.
+//! The types in [`crate::fixture`] are the reference for the codec.
 
 use hivemind_types::testing::Sampler;
 use serde::de::DeserializeOwned;
 
 use super::*;
-use crate::layouts::{
+use crate::fixture::{
     LaterAnswer, LaterCommand, LaterQuery, RegionAnswer, RegionCommand, RegionError, RegionQuery,
     RegionResult, ResultWithRecords,
 };

@@ -130,7 +130,7 @@ impl CheckSpec {
     }
 
     /// Whether it calls the health service of a gRPC server.
-    pub fn is_grpc(&self) -> bool {
+    pub(crate) fn is_grpc(&self) -> bool {
         matches!(&self.probe, Probe::Url(probe) if probe.url.starts_with("grpc"))
     }
 

@@ -71,7 +71,7 @@ use crate::wire::{feature_hold, imbl_serde};
 /// The maximum number of members in a [`MemberList`].
 pub const MAX_LISTED_MEMBERS: usize = 8;
 /// The maximum number of [`MemberList`]s.
-pub const MAX_MEMBER_LISTS: usize = 128;
+pub(crate) const MAX_MEMBER_LISTS: usize = 128;
 
 /// The first event of a generation has an index this much above the last one of the former
 /// generation. So its index is higher than that of any event that the former voters may have

@@ -25,7 +25,7 @@ impl SymptomReport {
     }
 
     /// The kind and text of the report, unless it is a notice.
-    pub fn member_problem(&self) -> Option<MemberProblem> {
+    pub(crate) fn member_problem(&self) -> Option<MemberProblem> {
         if self.symptom.is_notice() {
             return None;
         }

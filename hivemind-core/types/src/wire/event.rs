@@ -433,7 +433,7 @@ impl LogEvent {
 }
 
 /// The chain hash before the first event.
-pub fn chain_genesis(cluster: ClusterId, generation: u16, tag: u64) -> Digest256 {
+pub(crate) fn chain_genesis(cluster: ClusterId, generation: u16, tag: u64) -> Digest256 {
     keys::hash(&[
         b"hivemind chain 1\0",
         &cluster.0.to_be_bytes(),

@@ -8,7 +8,7 @@ use crate::ids::{Digest256, NodeId, PublicKey, SectionKind, Seq};
 use crate::keys::{self, Keys, Purpose, Signature};
 
 /// The maximum number of sections in a config.
-pub const MAX_SECTIONS: usize = 32;
+pub(crate) const MAX_SECTIONS: usize = 32;
 /// The section with what clients have announced on a host while its site was partitioned. The node
 /// publishes it, and no role declares it.
 pub const ANNOUNCED_SECTION: &str = "hivemind-announced";

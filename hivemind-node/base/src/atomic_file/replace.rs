@@ -51,7 +51,7 @@ impl Replacement {
     /// Like [`begin`](Self::begin), with another temporary file in the same directory. Fails if
     /// that is a symbolic link: another user may have created it to choose the file that is
     /// written.
-    pub fn begin_at(path: &Path, temporary: &Path) -> io::Result<Self> {
+    pub(crate) fn begin_at(path: &Path, temporary: &Path) -> io::Result<Self> {
         match fs::symlink_metadata(temporary) {
             Ok(leftover) if leftover.is_file() => fs::remove_file(temporary)?,
             Ok(_) => {

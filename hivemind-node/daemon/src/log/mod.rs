@@ -139,7 +139,7 @@ impl LogHandle {
     }
 
     /// Changes the log level.
-    pub fn set_level(&self, level: LogLevel) {
+    pub(crate) fn set_level(&self, level: LogLevel) {
         // This fails only if another log is in use.
         let _ = self.filter.reload(targets(level));
     }

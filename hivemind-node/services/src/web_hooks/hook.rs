@@ -340,7 +340,7 @@ impl WebHook {
     }
 
     /// Whether its URL has `***` in place of the query.
-    pub fn hides_query(&self) -> bool {
+    pub(crate) fn hides_query(&self) -> bool {
         self.query().as_deref() == Some(HIDDEN)
     }
 

@@ -34,7 +34,7 @@ use outside_names::OutsideNames;
 pub(crate) use problems::missing_address;
 
 /// The default of [`Server::limit_reflection`].
-pub const DEFAULT_REFLECTION_LIMIT: u32 = 64 << 10;
+pub(crate) const DEFAULT_REFLECTION_LIMIT: u32 = 64 << 10;
 
 /// A running DNS server. Dropping it aborts all requests; [`stop`](Self::stop) completes them
 /// first.
@@ -301,7 +301,7 @@ impl Server {
     }
 
     /// Returns a function that reads the current counters, also after the server is stopped.
-    pub fn statistics_reader(&self) -> impl Fn() -> Statistics + Send + Sync + use<> {
+    pub(crate) fn statistics_reader(&self) -> impl Fn() -> Statistics + Send + Sync + use<> {
         let shared = self.shared.clone();
         move || shared.counters.read()
     }

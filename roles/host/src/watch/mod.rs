@@ -213,7 +213,7 @@ impl FolderWatch {
     }
 
     /// Why inotify is not available. `None` while it is.
-    pub fn inotify_error(&self) -> watch::Receiver<Option<String>> {
+    pub(crate) fn inotify_error(&self) -> watch::Receiver<Option<String>> {
         self.inotify_error.clone()
     }
 

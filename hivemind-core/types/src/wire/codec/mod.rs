@@ -121,7 +121,7 @@ pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the seed rejects them.
-pub fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(
+pub(crate) fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(
     seed: S,
     bytes: &'de [u8],
 ) -> Result<S::Value, WireError> {

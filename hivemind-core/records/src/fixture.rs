@@ -12,20 +12,20 @@ use hivemind_types::ids::NodeName;
 use hivemind_types::time::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::access::{AccessError, CredentialTie, MemberTie};
-use super::browse::{ChangeQuery, Changes, Folder};
-use super::entries::{Entries, EntryQuery};
-use super::queue::{QueueLength, QueueReport, QueuedBatch};
-use super::reply_parts::Loss;
-use super::retry::{RequestKey, RequestStep};
-use super::runs::{RunAnswer, RunCommand, RunError, RunQuery};
-use super::session::SessionCommand;
-use super::transaction::{Outcome, Transaction};
 use crate::model::{
     ConsumerConfig, ConsumerScan, ConsumerStatus, Delivery, Entry, FailedRecord, NewRecord,
     ReadStart, ReaderSecret, Record, Revision, RevisionSet, SessionId, Settlement, StreamConfig,
     StreamName, StreamStatus, Subject, SubjectFilter,
 };
+use crate::request::access::{AccessError, CredentialTie, MemberTie};
+use crate::request::browse::{ChangeQuery, Changes, Folder};
+use crate::request::entries::{Entries, EntryQuery};
+use crate::request::queue::{QueueLength, QueueReport, QueuedBatch};
+use crate::request::reply_parts::Loss;
+use crate::request::retry::{RequestKey, RequestStep};
+use crate::request::runs::{RunAnswer, RunCommand, RunError, RunQuery};
+use crate::request::session::SessionCommand;
+use crate::request::transaction::{Outcome, Transaction};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum RegionCommand {
