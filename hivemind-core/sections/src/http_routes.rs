@@ -9,7 +9,6 @@ use crate::{HttpSection, Section, SectionError};
 
 /// The routes of a host with all their options.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct HttpRoutes {
     /// The routes with their names, paths and targets.
     #[serde(flatten)]
@@ -29,7 +28,6 @@ pub struct HttpRoutes {
 /// How a proxy passes the requests of a route to the instances. By default, all options are off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct RouteOptions {
     /// Whether a connection to an instance is kept for further requests.
     pub keepalive: bool,

@@ -13,7 +13,6 @@ use crate::wire::region::RegionName;
 
 /// A copy of a region on one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CopyInfo {
     /// The name of the region. `None` if the host does not know it, or does not tell it.
     pub region: Option<RegionName>,
@@ -70,7 +69,6 @@ impl CopyInfo {
 
 /// All copies of one host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct HostCopies {
     /// The name of the host.
     pub host: NodeName,
@@ -110,7 +108,6 @@ pub(super) fn newest<'a, T>(
 
 /// What becomes of a region when the cluster is recovered or restored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RegionOutlook {
     /// The name of the region. `None` if its hosts do not tell it.
     pub region: Option<RegionName>,
@@ -216,7 +213,6 @@ fn continuing_hosts(
 
 /// Why a region does not continue with a copy of this host. Nothing was changed.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum RegionRecoveryError {
     /// The control plane must record the recovery.
     #[error(

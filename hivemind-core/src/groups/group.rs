@@ -565,6 +565,8 @@ mod tests {
     use hivemind_membership::fixture::{TestContext, id};
     use hivemind_membership::protocol::node_message::NodeMessage;
 
+    use hivemind_membership::protocol::node_message::channel::Request;
+
     use super::*;
     use crate::groups::channel::Query;
     use crate::groups::{Call, Groups};
@@ -593,10 +595,10 @@ mod tests {
             groups.process(&mut test.ctx());
             groups.regions_mut().remove(region, &mut test.ctx());
             match test.take_transmits().remove(0).message {
-                NodeMessage::Group {
-                    message: GroupMessage::Forward(proposal),
+                NodeMessage::Request {
+                    request: Request::Batch { number, batch },
                     ..
-                } => proposal.id,
+                } => (number, batch),
                 other => panic!("{other:?}"),
             }
         };
@@ -635,8 +637,8 @@ mod tests {
             let has_asked = test.take_transmits().iter().any(|sent| {
                 matches!(
                     sent.message,
-                    NodeMessage::Group {
-                        message: GroupMessage::Query { .. },
+                    NodeMessage::Request {
+                        request: Request::Queries(_),
                         ..
                     }
                 )

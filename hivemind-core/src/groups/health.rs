@@ -28,7 +28,6 @@ pub(crate) fn probe(group: GroupId) -> Bytes {
 
 /// What a voter has reported about its copy.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CopyState {
     /// It hears a leader, and has caught up.
     Current,
@@ -40,7 +39,6 @@ pub enum CopyState {
 
 /// Why a member cannot stop without harm to a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StopObstacle {
     /// The other voters with a current replica are not a majority.
     NeededForMajority,

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// What a node still has to do until its copy is whole and current.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CopyProgress {
     /// The bytes that it has fetched from other voters.
     pub fetched_bytes: u64,

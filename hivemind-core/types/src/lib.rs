@@ -8,6 +8,7 @@ pub mod bounded_map;
 pub mod caught_panic;
 pub mod checked_text;
 pub mod cluster_state;
+mod codec;
 mod diagnosis;
 pub mod duration_text;
 pub mod error;
@@ -31,6 +32,10 @@ mod turn_plan;
 pub mod view;
 pub mod wire;
 
+pub use codec::drain_owner::DrainOwner;
+pub use codec::feature_hold;
+pub use codec::free_space::{decode_room, encode_room};
+pub use codec::operations::check_encoding;
 pub use diagnosis::{
     Diagnosis, ExpectedDuring, FORK_PROBLEM, MAX_EXPLANATIONS, MAX_NAMED_HOSTS, MORE_PROBLEMS,
     Outage, ProblemList, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, ROLE_REPORT_PREFIX,
@@ -54,7 +59,5 @@ pub use replication::stream_name::{
 };
 pub use ship_interest::{ShipInterest, UsedPart};
 pub use turn_plan::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
-pub use wire::codec::free_space::{decode_room, encode_room};
-pub use wire::codec::operations::check_encoding;
 pub use wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};
 pub use wire::rollout::{RolloutExt, drained_label, idle_label, standing_of};

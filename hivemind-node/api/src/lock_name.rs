@@ -17,7 +17,6 @@ pub struct LockName {
 
 /// Why a text is not a valid [`LockName`]. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "the messages say it")]
 pub enum LockNameError {
     #[error("the name of a lock has 1 to {max} characters, not {0}", max = LockName::MAX_CHARS)]

@@ -85,9 +85,10 @@ impl ConsumerReader {
     /// [`ClientError`].
     pub async fn extend(&self, revisions: &[Revision]) -> Result<(), ClientError> {
         if let Some(http) = self.client.http() {
-            let mut body = ExtendBody::default();
-            body.revisions = revisions.iter().map(|revision| revision.0).collect();
-            body.reader = Some(self.id.clone());
+            let body = ExtendBody {
+                revisions: revisions.iter().map(|revision| revision.0).collect(),
+                reader: Some(self.id.clone()),
+            };
             return http
                 .send(
                     &routes::extend(&self.stream, &self.consumer)

@@ -16,12 +16,12 @@ pub use hivemind_records::{
 pub use crate::chunks::{count_within, transfer_chunk};
 pub use crate::consumer_reader::{ReaderTurns, is_fetch_useful};
 
+pub use crate::key_pages::{KeyPages, RecordSelection};
 pub use crate::keys::fenced_transaction::FencedTransaction;
 pub use crate::keys::key_client::KeyClient;
-pub use crate::keys::key_pages::{KeyPages, RecordSelection};
 pub use crate::keys::partial_lists::require_whole;
 pub use crate::lock::{resume_lock_request, with_shared_queue_entry};
-pub use crate::node_access::{BoxFuture, NodeAccess, NodeSide};
+pub use crate::node_access::{NodeAccess, NodeSide};
 pub use crate::own_instances::{
     check_instance_owner, delete_own_instance, mark_if_private, put_own_instance,
 };
@@ -30,7 +30,7 @@ pub use crate::request::{ApiRequest, duration_parameter, percent_encoded};
 pub use crate::retry::{IdempotencyKeyError, MAX_IDEMPOTENCY_KEY, Retry, idempotency_key};
 pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::role_api::{ApiCall, ApiNode, RoleApi};
-pub use crate::sending::{DatedReply, Link, Pending, Requests};
+pub use crate::sending::{BoxFuture, DatedReply, Link, Pending, Requests};
 pub use crate::shared_reads::{ReadKey, SharedAnswer, SharedReads};
 pub use crate::transport::endpoint::{
     Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,

@@ -9,6 +9,7 @@ mod consumer_reader;
 mod error;
 #[doc(hidden)]
 pub mod internal;
+mod key_pages;
 mod keys;
 mod lock;
 mod node_access;
@@ -413,6 +414,7 @@ impl RegionClient {
                 )
                 .await
             {
+                // The node has a copy of this table, which it searches without a voter.
                 Err(ClientError::Unsupported) => None,
                 revision => return revision.map(after),
             },

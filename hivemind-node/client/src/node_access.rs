@@ -1,7 +1,6 @@
 //! What only a node in the same process needs of a [`RegionClient`].
 
 use std::fmt::Debug;
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,14 +10,11 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::retry::Retry;
 use crate::role_api::ApiNode;
-use crate::sending::{Link, Requests as _};
+use crate::sending::{BoxFuture, Link, Requests as _};
 use crate::{Access, ClientError, Consistency, RegionClient};
 
 /// The minimum time between two checks whether a stream exists.
 const MISSING_STREAM_DELAY: Duration = Duration::from_secs(1);
-
-/// A future that a trait object can return.
-pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A node that sends the requests of clients to the voters of a region.
 pub trait NodeAccess: Link + Debug + Send {

@@ -19,7 +19,6 @@ const USUAL_PARTS: usize = 12;
 /// The header `Idempotency-Key` is invalid. The client is at fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("send one `Idempotency-Key`, with 1 to {MAX_IDEMPOTENCY_KEY} characters of ASCII")]
-#[non_exhaustive]
 pub struct IdempotencyKeyError;
 
 /// The value of the header `Idempotency-Key` (draft-ietf-httpapi-idempotency-key-header).

@@ -18,7 +18,7 @@ use http::request::Parts;
 use http::{Response, StatusCode};
 
 use crate::RegionClient;
-use crate::node_access::BoxFuture;
+use crate::sending::BoxFuture;
 
 /// The HTTP server of the node serves this, if a role has a `Box<dyn RoleApi>` as its handle. The
 /// limits of the server apply, and its rules for TLS, `Host` and `Origin`. The role checks

@@ -40,8 +40,7 @@ impl Route {
         }
     }
 
-    /// Names the region, unless it is the default one. Older nodes refuse the parameter in some
-    /// routes.
+    /// Names the region, unless it is the default one.
     pub fn in_region(self, region: &str) -> Self {
         self.with_optional("region", (region != RegionName::GLOBAL).then_some(region))
     }

@@ -13,8 +13,10 @@ use hivemind_records::{
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::region::RegionName;
 
-use crate::node_access::BoxFuture;
 use crate::{Access, ClientError, Consistency, Records, RegionClient};
+
+/// A future that a trait object can return.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A reply, and its age.
 #[derive(Debug)]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use hivemind_api::model::{ApiErrorKind, SessionBody, SessionInfo};
 
-use crate::node_access::BoxFuture;
 use crate::renewals::{DEFAULT_TTL, Lease, Lost, Renewals, check_ttl, now};
+use crate::sending::BoxFuture;
 use crate::transport::http_client::parse;
 use crate::unique_id::unique_id;
 use crate::{ClientError, RegionClient, SessionId, milliseconds, routes};

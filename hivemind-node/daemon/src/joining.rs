@@ -10,7 +10,6 @@ use crate::roles::VOTER_ROLE;
 
 /// The members that a new host asks for admission: those in its token, and its seeds.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Contacts {
     /// The token, with the addresses of the seeds.
     pub token: JoinToken,

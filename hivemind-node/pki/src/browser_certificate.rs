@@ -12,7 +12,6 @@ use crate::certificate_authority::CaError;
 ///
 /// It is not a CA, so a browser that trusts it accepts it only for its own names. It does not
 /// expire, because each user imports it by hand.
-#[non_exhaustive]
 pub struct BrowserCertificate {
     /// The certificate in PEM.
     pub certificate: String,

@@ -60,7 +60,6 @@ impl Histogram {
 
 /// One latency for each of the two Raft logs of a node.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct LogLatencies {
     /// The control plane.
     pub control: Histogram,
@@ -70,7 +69,6 @@ pub struct LogLatencies {
 
 /// The file system with the data directory.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct DiskSpace {
     /// The space that the node's user can still fill.
     pub free_bytes: u64,

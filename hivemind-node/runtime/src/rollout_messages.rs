@@ -105,9 +105,9 @@ pub(crate) struct RolloutRequest {
     pub(crate) run: RunId,
     pub(crate) service: String,
     pub(crate) action: Action,
-    /// `None` from an executor of version 0.1.4 or older.
+    /// It travels beside the request.
     #[serde(skip)]
-    pub(crate) scope: Option<Scope>,
+    pub(crate) scope: Scope,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -116,9 +116,6 @@ pub(crate) struct RolloutReply {
     pub(crate) number: u64,
     /// The state after the action. The error is for people.
     pub(crate) state: Result<ServiceState, String>,
-    /// Whether the executor can decode [`Details`].
-    #[serde(skip)]
-    pub(crate) takes_details: bool,
 }
 
 impl RolloutReply {
@@ -143,7 +140,6 @@ impl RolloutRequest {
             nonce: self.nonce,
             number: self.number,
             state,
-            takes_details: self.scope.is_some(),
         }
     }
 }

@@ -13,7 +13,6 @@ const IPV6_HEADERS: u64 = 48;
 
 /// What this node has exchanged over the link of one ship, in bytes of IP packets.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LinkBytes {
     /// From this node.
     pub sent: u64,

@@ -154,8 +154,10 @@ mod tests {
         let closed = TcpSocket::new_v4().unwrap();
         closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
         let address = closed.local_addr().unwrap();
-        let mut check = CheckSpec::default();
-        check.probe = Probe::Url(UrlProbe::new(format!("tcp://{address}")));
+        let check = CheckSpec {
+            probe: Probe::Url(UrlProbe::new(format!("tcp://{address}"))),
+            ..Default::default()
+        };
         let ports = PublishedPorts::start(&sources);
         for (status, count) in [(HealthStatus::Passing, 1), (HealthStatus::Failing, 0)] {
             let mut entry = ServiceEntry::new("web", address.port());

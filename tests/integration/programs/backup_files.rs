@@ -228,23 +228,13 @@ fn a_damaged_length_does_not_load_the_backup_into_memory() {
 }
 
 #[test]
-fn a_backup_can_have_the_name_of_a_subcommand() {
+fn backup_and_its_subcommand_need_a_file() {
     let (host, _daemon) = Host::first_voter();
-    for (arguments, name) in [
-        ("verify", "verify"),
-        ("verify --force", "verify"),
-        ("--force verify --json", "verify"),
-        ("help", "help"),
-    ] {
-        tool(&host, &format!("backup {arguments}")).success();
-        tool(&host, &format!("backup verify {name}")).success();
-        assert_eq!(
-            tool(&host, &format!("backup --force verify {name}")).status,
-            2
-        );
-        fs::remove_file(host.path(name)).unwrap();
+    for arguments in ["backup", "backup verify"] {
+        assert_eq!(tool(&host, arguments).status, 2, "{arguments}");
     }
-    assert_eq!(tool(&host, "backup").status, 2);
+    tool(&host, "backup ./verify").success();
+    tool(&host, "backup verify verify").success();
 }
 
 #[test]

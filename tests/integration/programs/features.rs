@@ -15,15 +15,6 @@ fn folder_format(host: &Host) -> String {
         .to_owned()
 }
 
-/// Creates a backup, and returns the version in its header.
-fn backup_version(voter: &Host, name: &str) -> u8 {
-    let file = voter.path(name);
-    voter
-        .hivemind(&["backup", file.to_str().unwrap()])
-        .success();
-    fs::read(file).unwrap()[8]
-}
-
 #[test]
 fn a_new_cluster_has_all_features() {
     let (voter, _daemon) = Host::first_voter();
@@ -108,20 +99,14 @@ fn the_formats_stay_until_a_held_feature_is_released_and_enabled() {
     for action in ["hold", "release", "release"] {
         voter.hivemind(&["features", action, V0_2_0]).success();
     }
-    let formats = |backup| {
-        (
-            backup_version(&voter, backup),
-            folder_format(&voter),
-            folder_format(&web),
-        )
-    };
-    assert_eq!(formats("before"), (6, "6".into(), "6".into()));
+    let formats = || [&voter, &web].map(folder_format);
+    assert_eq!(formats(), ["6", "6"]);
 
     voter
         .hivemind(&["features", "enable", V0_2_0, "--yes"])
         .success();
     web.poll(&list, |listed| newest(listed).enabled);
     web_daemon.stop();
-    assert_eq!(formats("after"), (7, "7".into(), "7".into()));
+    assert_eq!(formats(), ["7", "7"]);
     web.start_daemon().stop();
 }

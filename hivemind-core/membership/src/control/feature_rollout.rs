@@ -119,7 +119,7 @@ impl Support {
         let remaining = lacking
             .is_empty()
             .then(|| AUTO_ENABLE_AFTER.saturating_sub(self.observed.saturating_sub(latest)));
-        FeatureProgress::new(lacking, remaining)
+        FeatureProgress { lacking, remaining }
     }
 }
 

@@ -65,7 +65,6 @@ pub struct DifferingState<S: StateMachine> {
 
 /// How often a replica has taken each way around damaged or missed data, since it has started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RepairCounts {
     /// An entry had to wait, because it needed unreadable data.
     pub stalls: u64,

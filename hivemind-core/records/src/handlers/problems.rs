@@ -24,7 +24,6 @@ const MAX_REPORTED_STREAMS: usize = 4;
 
 /// What is wrong with the replica of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Damage {
     /// The number of damaged files that the node has not replaced yet.
     pub files: u64,

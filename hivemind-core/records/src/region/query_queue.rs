@@ -130,7 +130,7 @@ impl<D: ReplicatedData> QueryQueue<D> {
         };
         let answer = from
             .data
-            .try_answer_later(query, &access)
+            .answer_later(query, &access)
             .transpose()
             .ok_or("a query that does not decode")?;
         Ok(Some((requester, answer.ok().map(Bytes::from))))

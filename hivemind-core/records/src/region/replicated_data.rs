@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use hivemind_types::Symptom;
 use hivemind_types::error::SnapshotError;
-use hivemind_types::problem::ProblemKind;
 use hivemind_types::time::Timestamp;
 use serde::de::DeserializeOwned;
 
@@ -58,8 +57,11 @@ pub trait ReplicatedData: Clone + Send + 'static {
     /// Adds data to a result just before it is sent, also for a retried proposal. Unlike the result
     /// of [`ReplicatedData::apply`], this can be large, because no voter remembers it. The data may
     /// have changed since the command. `None`: there is nothing to add.
-    fn complete_result(&self, _result: &[u8]) -> Option<Vec<u8>> {
-        None
+    ///
+    /// # Errors
+    /// [`ReadError`]. The sender hears that the outcome is unknown.
+    fn complete_result(&self, _result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(None)
     }
 
     /// Responds to a query with these permissions. `None`: it must wait until the data changes. If
@@ -74,8 +76,15 @@ pub trait ReplicatedData: Clone + Send + 'static {
 
     /// Responds to a query that is not a [`ReplicatedData::Query`], for data with several encodings
     /// of queries. It never waits. `None`: the query is invalid.
-    fn answer_later(&self, _query: &[u8], _access: &Access<'_>) -> Option<Vec<u8>> {
-        None
+    ///
+    /// # Errors
+    /// See [`ReplicatedData::try_answer`].
+    fn answer_later(
+        &self,
+        _query: &[u8],
+        _access: &Access<'_>,
+    ) -> Result<Option<Vec<u8>>, ReadError> {
+        Ok(None)
     }
 
     /// Like [`ReplicatedData::apply`], for data in files. A node calls only the `try_` forms; the
@@ -106,14 +115,6 @@ pub trait ReplicatedData: Clone + Send + 'static {
         Ok(())
     }
 
-    /// Like [`ReplicatedData::complete_result`].
-    ///
-    /// # Errors
-    /// [`ReadError`]. The sender hears that the outcome is unknown.
-    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
-        Ok(self.complete_result(result))
-    }
-
     /// Like [`ReplicatedData::answer`].
     ///
     /// # Errors
@@ -125,18 +126,6 @@ pub trait ReplicatedData: Clone + Send + 'static {
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
         Ok(self.answer(query, may_wait, access))
-    }
-
-    /// Like [`ReplicatedData::answer_later`].
-    ///
-    /// # Errors
-    /// See [`ReplicatedData::try_answer`].
-    fn try_answer_later(
-        &self,
-        query: &[u8],
-        access: &Access<'_>,
-    ) -> Result<Option<Vec<u8>>, ReadError> {
-        Ok(self.answer_later(query, access))
     }
 
     /// Tells a query that waits that none of its topics has changed up to this
@@ -221,18 +210,9 @@ pub trait ReplicatedData: Clone + Send + 'static {
         None
     }
 
-    /// Lasting problems, for operators. Their texts must not change while they last. `name` is the
-    /// name of the group.
-    fn problems(&self, _name: &str, _max_bytes: u64) -> Vec<String> {
+    /// Lasting problems, for operators. `name` is the name of the group.
+    fn symptoms(&self, _name: &str, _max_bytes: u64) -> Vec<Symptom> {
         Vec::new()
-    }
-
-    /// The same with names, so that their texts may change.
-    fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {
-        self.problems(name, max_bytes)
-            .into_iter()
-            .map(|message| Symptom::of_text(ProblemKind::Region, message))
-            .collect()
     }
 
     /// Describes what changed after a time of the log clock, for operators. At most `max` changes.

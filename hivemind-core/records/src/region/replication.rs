@@ -19,22 +19,6 @@ use crate::request::{Operation, Query, wire};
 use crate::state::snapshot;
 use crate::storage::ReadError;
 
-impl RegionState {
-    fn encoded_answer(
-        &self,
-        query: &mut Query,
-        may_wait: bool,
-        access: &Access<'_>,
-    ) -> Result<Option<Vec<u8>>, ReadError> {
-        let reader = Reader::new(&self.data, access);
-        let Some(answer) = reader.answer(query, may_wait)? else {
-            return Ok(None);
-        };
-        let answer = answer.map(|reply| reader.deferral_of(query, &reply).unwrap_or(reply));
-        Ok(Some(wire::encode_answer(query, answer)))
-    }
-}
-
 impl ReplicatedData for RegionState {
     const KIND: &'static str = "the region";
     /// A conflict names its key, whose stored form can have a little more than 16 KiB.
@@ -70,11 +54,7 @@ impl ReplicatedData for RegionState {
         apply_batch::apply_all(applier, operations.collect(), time, on_result)
     }
 
-    fn complete_result(&self, result: &[u8]) -> Option<Vec<u8>> {
-        self.try_complete_result(result).unwrap_or_else(raise)
-    }
-
-    fn try_complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
+    fn complete_result(&self, result: &[u8]) -> Result<Option<Vec<u8>>, ReadError> {
         results::add_records(&self.data, result)
     }
 
@@ -133,21 +113,22 @@ impl ReplicatedData for RegionState {
         may_wait: bool,
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
-        self.encoded_answer(query, may_wait, access)
+        let reader = Reader::new(&self.data, access);
+        let Some(answer) = reader.answer(query, may_wait)? else {
+            return Ok(None);
+        };
+        let answer = answer.map(|reply| reader.deferral_of(query, &reply).unwrap_or(reply));
+        Ok(Some(wire::encode_answer(query, answer)))
     }
 
-    fn answer_later(&self, query: &[u8], access: &Access<'_>) -> Option<Vec<u8>> {
-        self.try_answer_later(query, access).unwrap_or_else(raise)
-    }
-
-    fn try_answer_later(
+    fn answer_later(
         &self,
         query: &[u8],
         access: &Access<'_>,
     ) -> Result<Option<Vec<u8>>, ReadError> {
         match wire::decode_query(query) {
             Some(mut query) if !wire::is_plain(&query) => {
-                self.encoded_answer(&mut query, false, access)
+                self.try_answer(&mut query, false, access)
             }
             _ => Ok(None),
         }
@@ -187,13 +168,6 @@ impl ReplicatedData for RegionState {
 
     fn take_changes(&mut self) -> Vec<RegionTopic> {
         self.data.streams.take_changes()
-    }
-
-    fn problems(&self, name: &str, max_bytes: u64) -> Vec<String> {
-        self.symptoms(name, max_bytes)
-            .into_iter()
-            .map(|symptom| symptom.message)
-            .collect()
     }
 
     fn symptoms(&self, name: &str, max_bytes: u64) -> Vec<Symptom> {

@@ -38,7 +38,6 @@ use crate::stream::{Correction, RecordPage, Stream};
 
 /// How a voter can get to the state of a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Plan {
     /// It fetches the files that the snapshot names.
     Files,
@@ -85,7 +84,6 @@ impl Plan {
 }
 
 /// What the owner of a [`CatchUp`] does next.
-#[non_exhaustive]
 pub enum CatchUpStep {
     /// Jobs are running. The owner polls again at the next tick.
     Wait,

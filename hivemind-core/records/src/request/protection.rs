@@ -19,7 +19,6 @@ pub const AUDIT_CHANGE: &str = "hivemind::audit::change";
 
 /// What a list of keys lacks, because its reader has no grant for it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct LeftOut {
     /// Protected paths. They need not have any keys.
     pub protected: Vec<String>,

@@ -16,7 +16,6 @@ pub(crate) type CredentialsByHost = BTreeMap<NodeName, Vec<CredentialId>>;
 
 /// An event that has waited on a host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueuedEvent {
     /// What it is about.
     pub subject: Subject,
@@ -43,7 +42,6 @@ impl QueuedEvent {
 
 /// Events with consecutive ids, which one caller has queued for one log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueuedBatch {
     /// The host that sends them.
     pub host: NodeName,
@@ -76,7 +74,6 @@ impl QueuedBatch {
 
 /// The numbers of events in the queue of a host.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueueLength {
     /// Events that wait for their regions.
     pub waiting: u64,
@@ -93,7 +90,6 @@ impl QueueLength {
 
 /// What a host has last reported about its queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct QueueReport {
     /// The host that has the queue.
     pub host: NodeName,

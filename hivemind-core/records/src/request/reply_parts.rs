@@ -75,7 +75,6 @@ pub struct Readiness {
 
 /// The records of a stream that no voter can read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Loss {
     /// The stream that has lost them.
     pub stream: StreamName,

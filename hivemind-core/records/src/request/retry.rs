@@ -18,7 +18,6 @@ use crate::model::SESSIONS_TABLE;
 /// For whom the id of a request counts. The leader checks it, so no client gets the response of
 /// another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Sender {
     /// A credential, on all nodes.
     Credential(CredentialId),

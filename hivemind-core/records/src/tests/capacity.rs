@@ -63,7 +63,8 @@ fn streams_without_limits_stop_only_themselves_and_lose_nothing() {
         Ok(())
     );
     assert!(
-        test.region.problems("global", LIMIT)[0].contains("large streams: log0, log1, log2, log3;")
+        problems_of(&test.region, "global", LIMIT)[0]
+            .contains("large streams: log0, log1, log2, log3;")
     );
 }
 
@@ -82,7 +83,7 @@ fn the_history_gives_way_to_new_records_but_watchers_keep_some() {
     assert!((0..3_000).all(|_| try_put(&mut test, "kv", "k00000")));
     assert!(
         (LIMIT * 9 / 10..=LIMIT).contains(&test.region.bytes())
-            && test.region.problems("global", LIMIT).is_empty()
+            && problems_of(&test.region, "global", LIMIT).is_empty()
     );
     test.create_log("log", StreamConfig::log(None));
     assert_eq!(fill(&mut test, "log"), 1_023);

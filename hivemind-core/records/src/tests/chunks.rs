@@ -58,6 +58,7 @@ fn ask(test: &TestRegion, query: &Query) -> Result<Reply, Refusal> {
         &test
             .region
             .answer_later(&wire::encode_query(query), &Access::FULL)
+            .unwrap()
             .unwrap(),
     )
     .unwrap()

@@ -149,14 +149,14 @@ fn a_record_that_no_reader_settles_is_delivered_again_and_listed_after_the_last_
     assert_eq!((failed[0].revision, failed[0].attempts), (Revision(1), 2));
     region.reload();
     assert_eq!(region.status(), status);
-    assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
+    assert_eq!(problems_of(&region.region, "global", u64::MAX).len(), 1);
     // An operator lets it be delivered again.
     assert_eq!(region.fetch(&[(1, Settlement::Returned)], 10), [(1, 1)]);
     assert_eq!(
         region.fetch(&[(1, Settlement::Done), (2, Settlement::Done)], 10),
         []
     );
-    assert!(region.region.problems("global", u64::MAX).is_empty());
+    assert!(problems_of(&region.region, "global", u64::MAX).is_empty());
 }
 
 #[test]
@@ -438,7 +438,7 @@ fn consumers_that_are_stuck_cannot_fill_the_memory_or_stop_others() {
     assert!(
         (MAX_CONSUMER_BYTES..MAX_CONSUMER_BYTES * 5 / 4).contains(&consumer_bytes(&region.region))
     );
-    assert_eq!(region.region.problems("global", u64::MAX).len(), 1);
+    assert_eq!(problems_of(&region.region, "global", u64::MAX).len(), 1);
     assert!(matches!(
         region.apply(configure(name("new"))),
         Err(Refusal::TooMany { .. })
@@ -622,7 +622,7 @@ fn fetch_with_records(settled: &[u64]) -> Vec<u8> {
 impl TestRegion {
     /// The revisions of the deliveries, and those of the records, in a result as a voter sends it.
     fn sent(&self, result: &[u8]) -> (Vec<u64>, Vec<u64>) {
-        match wire::decode_result(&self.region.complete_result(result).unwrap()) {
+        match wire::decode_result(&self.region.complete_result(result).unwrap().unwrap()) {
             Some(Ok(Reply::FetchedWithRecords {
                 fetched:
                     Fetched {
@@ -831,7 +831,7 @@ impl TestRegion {
     }
 
     fn problem_count(&self) -> usize {
-        self.region.problems("global", u64::MAX).len()
+        problems_of(&self.region, "global", u64::MAX).len()
     }
 }
 

@@ -54,7 +54,7 @@ impl RegionState {
             true => self.try_answer(query, may_wait, &Access::FULL)?,
             false => {
                 let encoded = request::wire::encode_query(query);
-                let bytes = self.try_answer_later(&encoded, &Access::FULL)?;
+                let bytes = self.answer_later(&encoded, &Access::FULL)?;
                 Some(bytes.expect("queries decode"))
             }
         };
@@ -351,4 +351,9 @@ fn text(record: &Record) -> String {
             String::from_utf8_lossy(&record.body)
         ),
     }
+}
+
+fn problems_of(region: &RegionState, name: &str, max_bytes: u64) -> Vec<String> {
+    let symptoms = region.symptoms(name, max_bytes).into_iter();
+    symptoms.map(|symptom| symptom.message).collect()
 }

@@ -32,7 +32,7 @@ impl TestRegion {
 
     /// The values in the result of a transaction, as a voter would send it now.
     fn values_in(&self, result: &[u8]) -> Vec<String> {
-        let whole = self.region.complete_result(result).unwrap();
+        let whole = self.region.complete_result(result).unwrap().unwrap();
         let result = wire::decode_result(wire::first_result(&whole).unwrap_or(&whole));
         let Some(Ok(Reply::Transacted { outcome, .. })) = result else {
             panic!("{result:?}")

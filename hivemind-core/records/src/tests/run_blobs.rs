@@ -81,6 +81,7 @@ fn ask(test: &TestRegion, query: &Query, access: &Access<'_>) -> Result<Reply, R
         &test
             .region
             .answer_later(&wire::encode_query(query), access)
+            .unwrap()
             .unwrap(),
     )
     .unwrap()

@@ -52,7 +52,7 @@ impl TestRegion {
             self.apply_unchecked(&self.give_up_command()),
             Ok(Reply::Done)
         );
-        assert_eq!(self.region.problems("global", u64::MAX), [""; 0]);
+        assert_eq!(problems_of(&self.region, "global", u64::MAX), [""; 0]);
         self.restart();
         // The counts and the indexes must be those that follow from the records.
         self.reload();
@@ -111,7 +111,7 @@ fn readers_of_a_log_stop_at_a_lost_record_and_get_a_gap_when_it_is_given_up() {
     let lost = test.put("log", "a", DOOMED);
     test.lose_doomed("log");
     assert!(
-        test.region.problems("global", u64::MAX)[0]
+        problems_of(&test.region, "global", u64::MAX)[0]
             .contains(&format!("stream log with the revisions {lost},"))
     );
     assert_eq!(

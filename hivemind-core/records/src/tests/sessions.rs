@@ -42,7 +42,13 @@ impl TestRegion {
         });
         let result = self.region.apply(&command, Timestamp(self.now));
         assert!(result.len() <= 4096, "voters remember at most 4 KiB");
-        let result = wire::decode_result(&self.region.complete_result(&result).unwrap_or(result));
+        let result = wire::decode_result(
+            &self
+                .region
+                .complete_result(&result)
+                .unwrap()
+                .unwrap_or(result),
+        );
         let Some(Ok(Reply::Transacted { outcome, .. })) = result else {
             panic!("{result:?}")
         };

@@ -60,7 +60,6 @@ pub enum Change {
 
 /// How far a rollout has got on a host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum RolloutStage {
     /// This run needs the service drained.
     Running(RunId),
@@ -78,7 +77,6 @@ pub enum RolloutStage {
 /// The client of a request. The default may change all services, but not add a check that runs a
 /// program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Requester {
     /// Its grants, which must permit the registration of each service that changes. `None`: it
     /// needs none.
@@ -95,7 +93,6 @@ pub struct Requester {
 
 /// Changes that the host checks together before it makes one. Without any, the request only reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ChangeRequest {
     /// The changes, in their order.
     pub changes: Vec<Change>,
@@ -137,7 +134,6 @@ impl ChangeRequest {
 
 /// The result of a [`ChangeRequest`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ChangeResponse {
     /// The name and port of each instance that was concerned. The workers of a service appear once,
     /// without a port.

@@ -11,7 +11,6 @@ use crate::{Health, HealthStatus};
 /// A health check, from any source. It stays on its host, because it may contain passwords.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct CheckSpec {
     /// A short description for people.
     pub name: String,
@@ -40,7 +39,6 @@ pub struct CheckSpec {
 
 /// What a check does.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Probe {
     /// Waits for the reports of the service.
     #[default]
@@ -55,7 +53,6 @@ pub enum Probe {
 /// for headers and TLS.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct UrlProbe {
     /// A URL with `http://`, `https://`, `grpc://`, `grpcs://` or `tcp://`.
     pub url: String,
@@ -82,7 +79,6 @@ pub struct UrlProbe {
 
 /// What an HTTP check does with a redirect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Redirects {
     /// The check passes.
     #[default]

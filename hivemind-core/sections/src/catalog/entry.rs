@@ -18,7 +18,6 @@ use crate::{DEFAULT_WEIGHT, WhenAllFail, dns_names};
 /// new field needs a default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct ServiceEntry {
     /// Identifies it on its host. `None`: its name and port do that.
     #[serde(skip_serializing_if = "is_default")]
@@ -86,7 +85,6 @@ pub struct Registration {
 
 /// Identifies an instance on its host. As text, it is the id that lists show.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum ServiceKey {
     /// The [label](names::label) and the port of an instance without an id: `web:8080`. A
     /// worker has the port 0, which its text omits.
@@ -107,7 +105,6 @@ impl fmt::Display for ServiceKey {
 
 /// Identifies a check on its host.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CheckKey {
     /// The instance for which it counts. `None`: all instances with an id.
     pub service: Option<ServiceKey>,

@@ -20,7 +20,6 @@ use crate::{Health, HostSection, Section as _, SectionError};
 
 /// A host with what it publishes, and what the registry has for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CatalogHost {
     /// The name of the member. For a host outside the cluster, see [`name_of_address`].
     pub name: NodeName,
@@ -45,7 +44,6 @@ pub struct CatalogHost {
 
 /// An instance as clients see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CatalogInstance<'a> {
     /// What its source says.
     pub entry: &'a ServiceEntry,

@@ -16,7 +16,6 @@ use crate::{HealthStatus, SectionError};
 /// which knows its encodings.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct HostServices {
     /// The instances. Those without an id or an address are first, and the others are sorted by
     /// their ids. Workers are last.

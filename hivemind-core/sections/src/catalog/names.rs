@@ -83,7 +83,6 @@ pub fn hosts_of_node(node: &str) -> impl Iterator<Item = NodeName> + use<> {
 
 /// The DNS names of an instance, relative to `service.<zone>`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ServiceNames {
     /// The names with addresses and SRV records: `web`, `v1.2.web`.
     pub with_addresses: BTreeSet<String>,

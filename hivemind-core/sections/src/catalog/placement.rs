@@ -102,7 +102,6 @@ impl<'a> From<&'a View> for Viewpoint<'a> {
 
 /// Where a host is, from a [`Viewpoint`]. The default is a host of a cluster without sites.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Placement {
     /// The name of its site.
     pub site: Option<String>,

@@ -14,7 +14,6 @@ const OWN_NODE: &str = "OwnNode";
 
 /// What the registry has for one host. A node computes it, and roles find it in their view.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RegistryHost {
     /// The address of a host outside the cluster. `None` for a member, and if the entries have a
     /// host name.
@@ -50,7 +49,6 @@ impl RegistryHost {
 /// A machine outside the cluster that has a name of its own, like a node in Consul's catalog.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct OutsideNode {
     /// Its name, as it was written. It can have dots. Case does not matter.
     pub name: String,

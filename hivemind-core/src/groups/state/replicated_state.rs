@@ -424,7 +424,7 @@ impl<D: ReplicatedData> ReplicatedState<D> {
     }
 
     fn complete_result(&self, result: &mut Bytes) -> Result<(), ReadError> {
-        if let Some(complete) = self.data.try_complete_result(result)? {
+        if let Some(complete) = self.data.complete_result(result)? {
             *result = complete.into();
         }
         Ok(())

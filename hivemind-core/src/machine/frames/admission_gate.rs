@@ -57,7 +57,7 @@ impl AdmissionGate<'_> {
         if let NodeMessage::Admission(AdmissionMessage::Refused { refusal, .. }) = &frame.message
             && state.is_aboard(self.ctx.node)
         {
-            self.admission.on_ship_refused(peer, refusal.clone().into());
+            self.admission.on_ship_refused(peer, refusal.clone());
             return true;
         }
         let replicated = self.control.and_then(|control| control.state());

@@ -142,7 +142,6 @@ pub enum Reply {
 
 /// Why a new generation did not begin. Nothing was changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum RecoveryError {
     /// The node has no replicated state.
     #[error(

@@ -29,7 +29,6 @@ use crate::wire::run_order::{OutputChunk, RunQuestion};
 
 /// Something that happened to a node.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum MachineInput {
     /// Time passed. Early and additional timeouts are harmless.
     Timeout,
@@ -343,7 +342,6 @@ pub enum MachineInput {
 /// The response to an input that the machine decides at once. An input with a [`RequestId`] gets a
 /// [`Reply`](crate::machine::Reply) instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum InputAnswer {
     /// The id for [`MachineInput::PollSurvey`].
     SurveyStarted(SurveyId),

@@ -2,7 +2,6 @@
 
 /// A part of the view that arrives separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum Source {
     /// The events of the cluster.
     Members,
@@ -23,7 +22,6 @@ pub enum Source {
 
 /// How much a node has of a [`Source`], from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
 pub enum SourceState {
     /// Nothing, or only a part.
     Missing,

@@ -231,9 +231,7 @@ impl Machine {
             .collect();
         let is_missing = !features.is_empty();
         if is_missing {
-            self.halt(HaltReason::Refused(
-                Refusal::MissingFeatures { features }.into(),
-            ));
+            self.halt(HaltReason::Refused(Refusal::MissingFeatures { features }));
         }
         is_missing
     }

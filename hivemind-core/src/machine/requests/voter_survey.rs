@@ -38,7 +38,6 @@ pub struct SurveyId(u64);
 
 /// What the voters have reported so far.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct SurveyResult {
     /// The control plane, and all regions and state machines, except those on other ships.
     pub groups: BTreeMap<GroupId, GroupHealth>,

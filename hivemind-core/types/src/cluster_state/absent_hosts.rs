@@ -22,7 +22,6 @@ const MAX_ABSENT_HOSTS: usize = 16_384;
 /// A host that is down. It was removed as failed, or it votes and is
 /// [marked](ClusterState::has_failed).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct AbsentHost {
     /// Its last membership.
     pub member: Arc<MemberInfo>,

@@ -35,7 +35,6 @@ pub(super) struct CredentialAdditions {
 
 /// A credential that is active or has expired.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct KnownCredential<'a> {
     /// Its id, which a rotation keeps.
     pub id: CredentialId,
@@ -56,7 +55,6 @@ impl KnownCredential<'_> {
 
 /// Whether a known secret works.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum SecretStatus {
     /// It is the newest secret of a valid credential.
     Current,

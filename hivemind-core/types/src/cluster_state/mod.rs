@@ -51,6 +51,7 @@ use self::region_sites::LeaderSites;
 use self::state_machines::StateMachines;
 use self::times_away::TimesAway;
 pub use self::trusted_cas::TrustedCas;
+use crate::codec::feature_hold;
 use crate::ids::{
     ClusterId, Digest256, Epoch, GroupId, Index, NeighborhoodId, NodeId, NodeName, Position,
     PublicKey, SectionKind,
@@ -62,11 +63,11 @@ use crate::wire::control_operation::ControlOperation;
 use crate::wire::event::{VotingStatus, chain_genesis};
 use crate::wire::feature::{self, FeatureName};
 use crate::wire::grants::{Grants, Right};
+use crate::wire::imbl_serde;
 use crate::wire::member_info::{MemberInfo, RoleSpec};
 use crate::wire::recovery::{Recovery, SignedRecovery};
 use crate::wire::region::{RegionInfo, RegionName};
 use crate::wire::timing::Timing;
-use crate::wire::{feature_hold, imbl_serde};
 
 /// The maximum number of members in a [`MemberList`].
 pub const MAX_LISTED_MEMBERS: usize = 8;

@@ -177,7 +177,7 @@ impl Symptom {
         }
     }
 
-    /// A symptom that its text identifies, as in the interfaces and messages of version 0.1.2.
+    /// A symptom that its text identifies.
     pub fn of_text(kind: ProblemKind, message: String) -> Self {
         Symptom::new(kind, "", message)
     }

@@ -31,7 +31,6 @@ impl fmt::Display for FileId {
 
 /// Why a file cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum FileError {
     /// Its content is lost.
     #[error("a file of records is damaged or missing: {0}")]
@@ -43,7 +42,6 @@ pub enum FileError {
 
 /// Why a region cannot read some of its data. A disk is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum ReadError {
     /// A file of this node has failed. Its repair begins automatically.
     #[error(transparent)]
@@ -69,7 +67,6 @@ pub type Pass = Box<dyn FnMut(u64, usize) -> Result<Bytes, FileError> + Send + S
 
 /// How much a region keeps where. No result depends on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Sizes {
     /// If a region has more than this in memory, it writes about half of it to files.
     pub memory_bytes: u64,

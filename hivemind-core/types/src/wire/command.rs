@@ -6,26 +6,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::access::NodePermissions;
+pub use super::control_operation::AllowedProposers;
 use super::control_operation::ControlOperation;
 use super::member_info::MAX_ROLES;
 pub use super::refusal::{Outcome, Refusal};
-use crate::ids::{NodeId, ProposalId, PublicKey};
+use crate::ids::ProposalId;
 use crate::time::Timestamp;
-
-/// The nodes from which the leader accepts a command.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum AllowedProposers {
-    /// Every member of the cluster.
-    AnyMember,
-    /// Voters and learners, and the member that the command is about.
-    VotersAndMember(NodeId),
-    /// Voters and learners, and the member with this key.
-    VotersAndKey(PublicKey),
-    /// Only voters and learners.
-    Voters,
-    /// Only this member, while it is a voter or learner.
-    Voter(NodeId),
-}
 
 /// An operator's decision about a member's vote, which overrides the automatic choice of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

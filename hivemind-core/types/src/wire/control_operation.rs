@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{Credential, CredentialId, Label, NodePermissions, Right, SignedEnrollment};
 use super::certificate_authority::{CertificateBytes, NextCa};
-use super::command::AllowedProposers;
 use super::event::LeaveReason;
 use super::feature::FeatureName;
 use super::grants::Grants;
@@ -24,7 +23,6 @@ use crate::time::Timestamp;
 // The position of a variant is its number in the encoding. With `remote`, serde derives plain
 // functions, with which `codec` implements the traits.
 #[serde(remote = "Self", rename = "Command")]
-#[non_exhaustive]
 pub enum ControlOperation {
     /// Adds a member.
     Join(SignedJoin),
@@ -645,4 +643,19 @@ impl ControlOperation {
             | Self::ReleaseFeature { .. } => false,
         }
     }
+}
+
+/// The nodes from which the leader accepts a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AllowedProposers {
+    /// Every member of the cluster.
+    AnyMember,
+    /// Voters and learners, and the member that the command is about.
+    VotersAndMember(NodeId),
+    /// Voters and learners, and the member with this key.
+    VotersAndKey(PublicKey),
+    /// Only voters and learners.
+    Voters,
+    /// Only this member, while it is a voter or learner.
+    Voter(NodeId),
 }

@@ -21,7 +21,6 @@ pub const MAX_KEPT_SECRETS: usize = 64;
 
 /// The time in which something is valid, by the log clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Period {
     /// When it began.
     pub start: Timestamp,
@@ -47,7 +46,6 @@ impl Period {
 
 /// A secret that a rotation has replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FormerSecret {
     /// The SHA-256 hash of the secret.
     pub hash: Digest256,
@@ -76,7 +74,6 @@ impl FormerSecret {
 
 /// When and for what a credential is valid. The default has no limits.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct CredentialTerms {
     /// `None`: it does not expire.
     pub lifetime: Option<Period>,

@@ -208,7 +208,6 @@ impl Event {
 /// What an [`Event`] has no field for. It follows the event in the log, and needs a feature. Add
 /// variants at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum EventDetail {
     /// The secret and the terms of the credential that was created or changed.
     CredentialTerms {

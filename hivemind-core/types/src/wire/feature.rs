@@ -6,7 +6,7 @@
 //! longer join. A new cluster starts with all features of its first node.
 //!
 //! The leader enables a feature when every admitted host has supported it for
-//! [`AUTO_ENABLE_AFTER`], unless an operator [holds it back](super::feature_hold).
+//! [`AUTO_ENABLE_AFTER`], unless an operator [holds it back](crate::feature_hold).
 //!
 //! # Changing the protocol after a release
 //! All voters must give a command the same effect, whatever their versions. Two kinds of change
@@ -84,7 +84,7 @@ pub const V0_1_5: &str = "v0-1-5";
 /// All formats, messages and rules that version 0.1.5 does not know.
 pub const V0_2_0: &str = "v0-2-0";
 
-/// The features up to version 0.1.5. This version needs all of them, so nobody can hold them back.
+/// The features up to version 0.1.5. This version needs all of them, so they cannot be held back.
 pub const GATED: [&str; 13] = [
     CREDENTIALS_2,
     HOSTS_2,
@@ -199,20 +199,12 @@ impl fmt::Debug for FeatureName {
 
 /// How far a feature is from being enabled automatically, as one voter knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct FeatureProgress {
     /// The admitted hosts, running or not, that are not known to support the feature. Sorted.
     pub lacking: Vec<NodeName>,
     /// The time until all hosts have supported it for [`AUTO_ENABLE_AFTER`]. `None` while a host
     /// lacks it.
     pub remaining: Option<Duration>,
-}
-
-impl FeatureProgress {
-    /// The progress with these fields.
-    pub fn new(lacking: Vec<NodeName>, remaining: Option<Duration>) -> Self {
-        FeatureProgress { lacking, remaining }
-    }
 }
 
 /// Whether a cluster has enabled all of [`GATED`].

@@ -29,7 +29,5 @@ pub mod site;
 pub mod target_tree;
 pub mod timing;
 
-pub use codec::feature_hold;
-
 /// The protocol version of this build.
 pub const PROTOCOL_VERSION: u8 = 1;

@@ -81,7 +81,6 @@ impl Location {
 
 /// The datacenter of Consul that a host names for its site.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct HostDatacenter {
     /// Consul has the same alphabet for it.
     pub name: SectionKind,

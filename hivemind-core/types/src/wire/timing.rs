@@ -87,7 +87,6 @@ impl Timing {
 /// Says that the machine of a host has rebooted. Each number stands for a boot id of the operating
 /// system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Reboot {
     /// The boot that has ended.
     pub former: u64,

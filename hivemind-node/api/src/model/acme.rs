@@ -8,7 +8,6 @@ use super::actions::ActionOutcome;
 
 /// The settings of the automatic certificates, and the state of each server name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct AcmeStatus {
     /// The allowed domains. Each includes the names below it. Without any, no CA is contacted.
     pub domains: Vec<String>,
@@ -41,7 +40,6 @@ pub struct AcmeStatus {
 
 /// The automatic certificate of one server name. Times are milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct AcmeName {
     /// The server name.
     pub name: String,
@@ -64,7 +62,6 @@ pub struct AcmeName {
 
 /// Allows domains. A missing field keeps its former value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct AcmeEnableBody {
     /// The domains to add or change, such as `example.org`. The others keep their CA.
@@ -91,7 +88,6 @@ pub struct AcmeEnableBody {
 
 /// Ends the orders and renewals for domains.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct AcmeDisableBody {
     /// The domains to remove. Default: all.
@@ -101,7 +97,6 @@ pub struct AcmeDisableBody {
 
 /// Repeats failed orders now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct AcmeRetryBody {
     /// The server name. Default: all that have failed.
@@ -111,7 +106,6 @@ pub struct AcmeRetryBody {
 
 /// The result of a change of the automatic certificates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct AcmeChange {
     /// Whether it was made.
     pub outcome: ActionOutcome,

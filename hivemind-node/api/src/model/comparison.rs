@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 /// Which copies to compare.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct CompareBody {
     /// The name of a region. Default: the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -21,7 +20,6 @@ pub struct CompareBody {
 
 /// What the voters of the control plane or of a region know about the comparison of their copies.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct CopyComparison {
     /// The name of the region. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -49,7 +47,6 @@ pub struct CopyComparison {
 
 /// What one comparison has found. Each voter is in one of the three lists of names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ComparisonReport {
     /// What the lists amount to.
     pub result: ComparisonResult,
@@ -75,7 +72,6 @@ pub struct ComparisonReport {
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
 )]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum ComparisonResult {
     /// The copies of all voters are equal.
     Equal,

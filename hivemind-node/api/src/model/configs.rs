@@ -6,7 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use serde::{Deserialize, Serialize};
 
 use super::host_services::{ReportBody, ReportedStatus};
-use super::members::MemberState;
+use super::member_ref::MemberState;
 
 /// The configs that this node stores, sorted by host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

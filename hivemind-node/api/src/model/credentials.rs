@@ -1,10 +1,12 @@
 //! The TTLs, rotations and uses of API credentials.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 
-use super::actions::GRANT_PATTERN;
+use super::actions::{ActionOutcome, GRANT_PATTERN};
 use super::integer::integer_in;
-use super::tokens::{Credential, Right};
+use super::tokens::Right;
 
 /// The maximum of a TTL or overlap, in seconds: 3,660 days.
 const MAX_SECONDS: u64 = 316_224_000;
@@ -76,13 +78,6 @@ pub struct CredentialUse {
     pub host: String,
 }
 
-impl CredentialUse {
-    /// A use with these fields.
-    pub fn new(time_ms: u64, host: String) -> Self {
-        CredentialUse { time_ms, host }
-    }
-}
-
 /// The end of a secret that a rotation has replaced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct FormerSecretEnd {
@@ -91,16 +86,6 @@ pub struct FormerSecretEnd {
     /// The last request with it. Missing: none is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_use: Option<CredentialUse>,
-}
-
-impl FormerSecretEnd {
-    /// An end with these fields.
-    pub fn new(expires_ms: u64, last_use: Option<CredentialUse>) -> Self {
-        FormerSecretEnd {
-            expires_ms,
-            last_use,
-        }
-    }
 }
 
 /// The properties of a new credential.
@@ -210,4 +195,81 @@ pub struct RotationBody {
     )]
     #[schemars(range(max = MAX_SECONDS))]
     pub overlap_s: Option<u64>,
+}
+
+/// An API credential, without its secret.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct Credential {
+    /// The id of the credential: 16 hexadecimal digits.
+    pub id: String,
+    /// A description for people.
+    pub label: String,
+    /// What the credential allows, except for records. Missing: nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub right: Option<Right>,
+    /// What it allows for records.
+    #[serde(default)]
+    pub grants: Vec<String>,
+}
+
+impl Credential {
+    /// Its grants after its permission is set to `right`. A permission comes with the same one on
+    /// `*/*`, and a demotion takes that back. A promotion changes no grant.
+    #[must_use]
+    pub fn grants_with_right(&self, right: Option<Right>) -> Vec<String> {
+        if self.right.is_none() || right > self.right {
+            return self.grants.clone();
+        }
+        let mut grants = Vec::new();
+        for grant in &self.grants {
+            let mut all = [Right::Read, Right::Write, Right::Admin].into_iter();
+            let on_everything = all.find(|one| one.on_everything() == *grant);
+            if on_everything > right {
+                grants.extend(right.map(|right| right.on_everything().to_owned()));
+            } else {
+                grants.push(grant.clone());
+            }
+        }
+        grants
+    }
+}
+
+/// The result of changing what a credential allows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct ChangedCredential {
+    /// The credential after the change.
+    pub credential: Credential,
+    /// Whether it was changed or the request only checked.
+    pub outcome: ActionOutcome,
+    /// The position at which it was changed. In a dry run, the position at which the request was checked.
+    pub position: String,
+    /// Voters that have not confirmed the change. Until they are reachable again, they may still decide by the former rights.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<CredentialDetail>,
+}
+
+/// A new credential with its secret. `Debug` hides the secret.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+pub struct NewCredential {
+    /// The id of the credential.
+    pub id: String,
+    /// The secret. It is not stored and cannot be shown again.
+    pub secret: String,
+    /// Voters that do not know the credential yet. They refuse its requests for records until they do.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<CredentialDetail>,
+}
+
+impl fmt::Debug for NewCredential {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NewCredential")
+            .field("id", &self.id)
+            .finish_non_exhaustive()
+    }
 }

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// The date that a region has accepted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ConfirmedDate {
     /// The name of the region.
     pub region: String,

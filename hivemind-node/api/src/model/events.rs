@@ -4,7 +4,8 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::members::{MemberRef, VotingStatus};
+use super::member_ref::MemberRef;
+use super::members::VotingStatus;
 
 /// A page of consecutive events, oldest first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::members::MemberRef;
+use super::member_ref::MemberRef;
 
 /// The control plane or a region, according to what its voters have answered just now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -56,7 +56,6 @@ pub struct CanStop {
 
 /// How far a member is with the transfer or the repair of its copy of a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct CopyProgress {
     /// The name of the region.
     pub region: String,

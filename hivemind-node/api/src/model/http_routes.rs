@@ -6,7 +6,6 @@ use super::ActionOutcome;
 
 /// The HTTP routes whose server names include a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProxyRoutes {
     /// The proxy that answers. Missing if the node is not a proxy, or has not configured nginx yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -17,7 +16,6 @@ pub struct ProxyRoutes {
 
 /// The route of one host at one server name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProxyRoute {
     /// The host that publishes the route.
     pub host: String,
@@ -34,7 +32,6 @@ pub struct ProxyRoute {
 
 /// The HTTP routes of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct HttpRouteList {
     /// Sorted by server name and path. If hosts disagree about a path, it has several.
     pub routes: Vec<ListedRoute>,
@@ -46,7 +43,6 @@ pub struct HttpRouteList {
 
 /// A route that one or more hosts publish at one server name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ListedRoute {
     /// The server name, which can be a wildcard.
     pub server_name: String,
@@ -78,7 +74,6 @@ pub struct ListedRoute {
 
 /// What one proxy does with a route.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct RouteOnProxy {
     /// The host of the proxy.
     pub proxy: String,
@@ -101,7 +96,6 @@ pub struct RouteOnProxy {
 
 /// What the proxy of one node does with all routes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProxyRouteStates {
     /// Why there are none: the node is not a proxy, or nginx lacks the current configuration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -165,7 +159,6 @@ pub struct ReleaseRouteResult {
 
 /// What the proxy of one node does with one route.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProxyRouteState {
     /// The server name, which can be a wildcard.
     pub server_name: String,

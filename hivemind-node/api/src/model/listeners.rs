@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 
 /// The nearest DNS servers and proxies that have answered, up to eight of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Listeners {
     /// The own host comes first, and then its site.
     pub hosts: Vec<HostListeners>,
@@ -33,7 +32,6 @@ pub struct Listeners {
     Deserialize,
     schemars::JsonSchema,
 )]
-#[non_exhaustive]
 pub struct OutdatedProxy {
     /// The name of the host.
     pub host: String,
@@ -53,7 +51,6 @@ impl OutdatedProxy {
 
 /// The addresses of one host, as it listens on them. An unspecified address stands for all of the host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct HostListeners {
     /// The name of the host.
     pub host: String,

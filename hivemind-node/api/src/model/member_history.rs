@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Event;
-use super::members::{Member, MemberRef};
+use super::member_ref::MemberRef;
+use super::members::Member;
 use super::problems::MemberProblem;
 
 /// What this node knows about a member or former member.

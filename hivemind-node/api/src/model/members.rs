@@ -7,18 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::CopyComparison;
 use super::fault_tolerance::{CopyProgress, VoterGroup};
+use super::member_ref::{MemberRef, MemberState};
 use super::placement::Placement;
 use super::regions::StateMachineReport;
-
-/// A reference to a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct MemberRef {
-    /// The member's id. Ids are never reused.
-    pub id: String,
-    /// The member's name. Missing if this node does not know it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-}
 
 /// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
@@ -69,22 +60,6 @@ pub struct Member {
     /// The labels of the host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if this node knows none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,
-}
-
-/// A member's state as one node sees it.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum MemberState {
-    /// It answers, or no failure is known.
-    Reachable,
-    /// It does not answer.
-    Unreachable,
-    /// It announced a restart and has not returned yet.
-    Restarting,
-    /// The node that answers has heard no leader since its own start, so the member may have failed.
-    Unknown,
 }
 
 /// A member's status in the Raft group.

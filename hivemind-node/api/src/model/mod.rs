@@ -23,6 +23,7 @@ mod http_routes;
 pub(crate) mod integer;
 mod listeners;
 mod member_history;
+mod member_ref;
 mod members;
 mod placement;
 mod problems;
@@ -60,8 +61,9 @@ pub use configs::{
     SectionContent, SectionSummary, ServiceStatus, Services, SyncCompleted,
 };
 pub use credentials::{
-    AdoptedSecret, CredentialBody, CredentialDetail, CredentialRights, CredentialUse, Credentials,
-    FormerSecretEnd, LifetimeBody, RotationBody,
+    AdoptedSecret, ChangedCredential, Credential, CredentialBody, CredentialDetail,
+    CredentialRights, CredentialUse, Credentials, FormerSecretEnd, LifetimeBody, NewCredential,
+    RotationBody,
 };
 pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
 pub use date::ConfirmedDate;
@@ -79,9 +81,10 @@ pub use http_routes::{
 };
 pub use listeners::{HostListeners, Listeners, OutdatedProxy};
 pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
+pub use member_ref::{MemberRef, MemberState};
 pub use members::{
-    FailedHost, FailedHosts, Member, MemberRef, MemberState, Members, Neighborhood, Neighborhoods,
-    Voter, VoterOverride, Voters, VotingStatus,
+    FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods, Voter, VoterOverride,
+    Voters, VotingStatus,
 };
 pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
 pub use problems::{MemberProblem, Problem, ProblemCause, ProblemEffect, Problems};
@@ -121,6 +124,6 @@ pub use timeline::{Histogram, Timeline, TimelineEntry};
 pub use times_away::{ChangedTimeAway, TimeAway, TimeAwayList};
 pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
 pub use tokens::{
-    AdmittedHost, AdmittedHosts, ChangedCredential, Credential, DryRunResult, NewCredential,
-    NewToken, RevokeResult, Right, RoleSectionKinds, Token, TokenBody, Tokens,
+    AdmittedHost, AdmittedHosts, DryRunResult, NewToken, RevokeResult, Right, RoleSectionKinds,
+    Token, TokenBody, Tokens,
 };

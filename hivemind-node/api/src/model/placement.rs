@@ -3,14 +3,13 @@
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::members::MemberRef;
+use super::member_ref::MemberRef;
 
 /// The name of a site.
 pub(super) const SITE_PATTERN: &str = "^[a-z0-9]([a-z0-9-]{0,26}[a-z0-9])?$";
 
 /// Where the control plane or a region has its voters and its leader.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Placement {
     /// The name of the region. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -30,7 +29,6 @@ pub struct Placement {
 
 /// The voters that a Raft group has in one site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SiteVoters {
     /// The name of the site. Missing for the hosts without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,20 +39,8 @@ pub struct SiteVoters {
     pub needed: bool,
 }
 
-impl SiteVoters {
-    /// The entry with these fields.
-    pub fn new(site: Option<String>, voters: Vec<MemberRef>, needed: bool) -> Self {
-        SiteVoters {
-            site,
-            voters,
-            needed,
-        }
-    }
-}
-
 /// The site for a host, or for the leader of a region.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct SiteBody {
     /// The name of the site. Null or missing: any site.
@@ -63,16 +49,8 @@ pub struct SiteBody {
     pub site: Option<String>,
 }
 
-impl SiteBody {
-    /// The body that chooses this site, or any.
-    pub fn new(site: Option<String>) -> Self {
-        SiteBody { site }
-    }
-}
-
 /// The site for a host, or for the leader of a region, after a change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SiteResult {
     /// The name of the site. Missing: any site.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -81,15 +59,4 @@ pub struct SiteResult {
     pub outcome: ActionOutcome,
     /// The position at which it was made. In a dry run, the position at which it was checked.
     pub position: String,
-}
-
-impl SiteResult {
-    /// The result with these fields.
-    pub fn new(site: Option<String>, outcome: ActionOutcome, position: String) -> Self {
-        SiteResult {
-            site,
-            outcome,
-            position,
-        }
-    }
 }

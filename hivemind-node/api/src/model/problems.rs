@@ -114,7 +114,6 @@ impl From<&ProblemList> for Problems {
 
 /// A problem with all that follows from it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProblemCause {
     /// Such as `host/web1/down`. It is the same on each node, and stays if the message changes.
     pub id: String,
@@ -145,7 +144,6 @@ impl ProblemCause {
 
 /// A problem that follows from another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ProblemEffect {
     /// The id that it keeps if it outlasts its cause.
     pub id: String,

@@ -5,22 +5,13 @@ use serde::{Deserialize, Serialize};
 /// Whether only credentials that name a log can read its records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct LogProtection {
     /// Whether the log is protected.
     pub protected: bool,
 }
 
-impl LogProtection {
-    /// The body with this field.
-    pub fn new(protected: bool) -> Self {
-        LogProtection { protected }
-    }
-}
-
 /// The selected keys for which the client has no grant.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct LeftOut {
     /// Protected paths. They need not have any keys.
     pub protected: Vec<String>,

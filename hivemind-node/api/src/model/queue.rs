@@ -2,26 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::tokens::Credential;
+use super::credentials::Credential;
 
 /// The events that a request has queued or dropped.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct EventCount {
     /// The number of events.
     pub count: u64,
 }
 
-impl EventCount {
-    /// The response with this number.
-    pub fn new(count: u64) -> Self {
-        EventCount { count }
-    }
-}
-
 /// The length of one host's queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct HostQueue {
     /// The name of the host.
     pub host: String,
@@ -51,22 +42,13 @@ impl HostQueue {
 
 /// The queues of all hosts that have used theirs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct HostQueues {
     /// Sorted by host.
     pub queues: Vec<HostQueue>,
 }
 
-impl HostQueues {
-    /// The list of these queues.
-    pub fn new(queues: Vec<HostQueue>) -> Self {
-        HostQueues { queues }
-    }
-}
-
 /// The queue of the answering host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct OwnQueue {
     /// The number of events that wait for their regions.
     pub waiting: u64,
@@ -79,26 +61,8 @@ pub struct OwnQueue {
     pub next: Option<u64>,
 }
 
-impl OwnQueue {
-    /// The page with these fields.
-    pub fn new(
-        waiting: u64,
-        set_aside: u64,
-        events: Vec<SetAsideEvent>,
-        next: Option<u64>,
-    ) -> Self {
-        OwnQueue {
-            waiting,
-            set_aside,
-            events,
-            next,
-        }
-    }
-}
-
 /// An event that its region has refused. A damaged event has only `region` and `reason`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SetAsideEvent {
     /// The region for which it was queued.
     pub region: String,
@@ -140,7 +104,6 @@ impl SetAsideEvent {
 
 /// Selects the set-aside events to queue again. Default: all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct RetryEventsBody {
     /// Only the event with this id.
@@ -158,7 +121,6 @@ pub struct RetryEventsBody {
 
 /// Selects the set-aside events to delete. Default: all.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct DropEventsBody {
     /// Only the event with this id.

@@ -66,19 +66,11 @@ pub struct DeletedKeys {
 /// How many former values of each key a table keeps beyond its limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct KeptVersions {
     /// Their number.
     #[serde(deserialize_with = "integer")]
     #[schemars(range(max = 1_000))]
     pub versions: u32,
-}
-
-impl KeptVersions {
-    /// The setting with this number.
-    pub fn new(versions: u32) -> Self {
-        KeptVersions { versions }
-    }
 }
 
 /// Records that were written.
@@ -387,7 +379,6 @@ pub struct FetchBody {
 /// Records on which a reader still works. Their timeout starts again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct ExtendBody {
     /// Their revisions. A record is ignored if the reader no longer holds it.
     #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
@@ -402,7 +393,6 @@ pub struct ExtendBody {
 /// Failed records of a consumer that get new attempts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RetriedRecords {
     /// Their revisions. In a request, none stands for all failed records.
     #[schemars(inner(range(max = MAX_INTEGER)))]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::members::MemberRef;
+use super::member_ref::MemberRef;
 use super::region_copies::RegionPlan;
 
 /// What a voter would keep if it continued the cluster alone.

@@ -46,7 +46,6 @@ pub struct RegionCopyReport {
 
 /// What the purge of a key has removed, and which copies it leaves alone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct PurgedKey {
     /// The number of values that have left the history.
     pub count: u64,

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::CopyComparison;
 use super::fault_tolerance::{CopyProgress, VoterGroup};
-use super::members::{MemberRef, MemberState};
+use super::member_ref::{MemberRef, MemberState};
 use super::placement::Placement;
 
 /// The regions and the state machines of the cluster, with their state.
@@ -67,18 +67,10 @@ pub struct RegionHost {
 /// The new size of a region or state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RegionSize {
     /// The number of voters that it should have.
     #[schemars(extend("enum" = [1, 3, 5, 7]))]
     pub voters: u8,
-}
-
-impl RegionSize {
-    /// The body with this field.
-    pub fn new(voters: u8) -> Self {
-        RegionSize { voters }
-    }
 }
 
 /// The settings of a new region or state machine.
@@ -96,7 +88,6 @@ pub struct RegionBody {
 
 /// A Raft group that keeps the state machine of a program, instead of records.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct StateMachineReport {
     /// Its name. The other parts of a report have it in `region`.
     pub name: String,

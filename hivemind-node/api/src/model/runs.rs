@@ -85,7 +85,6 @@ pub struct RunBody {
 
 /// A run as its sender has signed it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SignedRequest {
     /// The command, its options and the signature, in Base64.
     pub signed: String,
@@ -211,7 +210,6 @@ pub struct RunDetail {
 
 /// The turn of a host in a rollout that a later one has replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ReplacedTurn {
     /// The id of the earlier rollout.
     pub run: String,
@@ -304,7 +302,6 @@ pub struct RunOutput {
 
 /// The file of a run, as it was signed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SentFile {
     /// Its name, without a folder.
     pub name: String,
@@ -316,7 +313,6 @@ pub struct SentFile {
 
 /// A part of the file of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct SentFilePart {
     /// At most 256 KiB, in Base64. Empty at the end of the file.
     pub base64: String,
@@ -324,7 +320,6 @@ pub struct SentFilePart {
 
 /// A piece of the file for a run. It counts only if it continues what the voters have, so a repetition has no effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct UploadPiece {
     /// The size of the whole file in bytes, at most 256 MiB.
@@ -335,20 +330,8 @@ pub struct UploadPiece {
     pub base64: String,
 }
 
-impl UploadPiece {
-    /// A piece with these fields.
-    pub fn new(size: u64, offset: u64, base64: String) -> Self {
-        UploadPiece {
-            size,
-            offset,
-            base64,
-        }
-    }
-}
-
 /// How far an upload has got.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct UploadProgress {
     /// The offset for the next piece. 0 after a request to discard the upload.
     pub received: u64,

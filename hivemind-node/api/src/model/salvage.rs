@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// The records of a region that no voter can read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Losses {
     /// The id of the cluster. Only its own backups have the records.
     pub cluster_id: String,
@@ -16,7 +15,6 @@ pub struct Losses {
 
 /// The lost records of one stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct StreamLoss {
     /// The name of the stream.
     pub stream: String,
@@ -53,7 +51,6 @@ impl StreamLoss {
 /// Revisions that follow each other.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct RevisionRange {
     /// The lowest revision in the range.
     pub first: u64,
@@ -64,7 +61,6 @@ pub struct RevisionRange {
 /// Records from a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct SalvageBody {
     /// The records with their attributes, in hivemind's binary encoding and then in Base64. Those that are not lost are ignored.
     pub entries: String,
@@ -73,7 +69,6 @@ pub struct SalvageBody {
 /// The lost records without which a stream continues.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct GiveUpBody {
     /// The revisions, exactly as the list of losses has them. So a loss that the client has not seen is never given up.
     pub revisions: Vec<RevisionRange>,
@@ -81,15 +76,7 @@ pub struct GiveUpBody {
 
 /// The result of a salvage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct Salvaged {
     /// The number of records that were restored, or given up.
     pub count: u64,
-}
-
-impl Salvaged {
-    /// The result for this number of records.
-    pub fn new(count: u64) -> Self {
-        Salvaged { count }
-    }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::members::{MemberRef, VotingStatus};
+use super::member_ref::MemberRef;
+use super::members::VotingStatus;
 use super::problems::Problem;
 
 /// The status of this node.

@@ -13,7 +13,6 @@ const MAX_SECONDS: u64 = 3_650 * 86_400;
 
 /// The allowed time away of a ship.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct TimeAway {
     /// The name of the ship.
@@ -25,16 +24,8 @@ pub struct TimeAway {
     pub away_s: u64,
 }
 
-impl TimeAway {
-    /// The entry with these fields.
-    pub fn new(site: String, away_s: u64) -> Self {
-        TimeAway { site, away_s }
-    }
-}
-
 /// The ships with an allowed time away.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct TimeAwayList {
     /// The times in seconds, by the names of the ships.
     pub away_s: BTreeMap<String, u64>,
@@ -42,7 +33,6 @@ pub struct TimeAwayList {
 
 /// The result of setting a time away.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ChangedTimeAway {
     /// Whether the ship had another time before.
     pub changed: bool,
@@ -52,16 +42,4 @@ pub struct ChangedTimeAway {
     pub outcome: ActionOutcome,
     /// The position at which it was made. In a dry run, the position at which it was checked.
     pub position: String,
-}
-
-impl ChangedTimeAway {
-    /// The result with these fields.
-    pub fn new(changed: bool, hosts: u64, outcome: ActionOutcome, position: String) -> Self {
-        ChangedTimeAway {
-            changed,
-            hosts,
-            outcome,
-            position,
-        }
-    }
 }

@@ -13,7 +13,6 @@ const MAX_MS: u64 = 86_400_000;
 
 /// The times of the cluster, in milliseconds since a host has fallen silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ClusterTiming {
     /// After about this time, the host is down, and leaves all answers.
     pub down_after_ms: u64,
@@ -41,7 +40,6 @@ fn milliseconds(time: Duration) -> u64 {
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
 )]
-#[non_exhaustive]
 #[serde(deny_unknown_fields)]
 pub struct TimingBody {
     /// The time until a silent host is down: from 1.5 s to 5 min.
@@ -99,7 +97,6 @@ impl TimingBody {
 
 /// The result of setting the times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-#[non_exhaustive]
 pub struct ChangedTiming {
     /// The times from now on.
     #[serde(flatten)]

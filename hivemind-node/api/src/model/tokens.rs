@@ -6,7 +6,6 @@ use hivemind_types::wire::ephemeral::MAX_FORGET_AFTER;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{ActionOutcome, GRANT_PATTERN};
-use super::credentials::CredentialDetail;
 use super::integer::{integer, integer_in};
 use super::placement::SITE_PATTERN;
 
@@ -172,45 +171,8 @@ pub struct NewToken {
     pub token: String,
 }
 
-/// An API credential, without its secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct Credential {
-    /// The id of the credential: 16 hexadecimal digits.
-    pub id: String,
-    /// A description for people.
-    pub label: String,
-    /// What the credential allows, except for records. Missing: nothing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub right: Option<Right>,
-    /// What it allows for records.
-    #[serde(default)]
-    pub grants: Vec<String>,
-}
-
-impl Credential {
-    /// Its grants after its permission is set to `right`. A permission comes with the same one on
-    /// `*/*`, and a demotion takes that back. A promotion changes no grant.
-    #[must_use]
-    pub fn grants_with_right(&self, right: Option<Right>) -> Vec<String> {
-        if self.right.is_none() || right > self.right {
-            return self.grants.clone();
-        }
-        let mut grants = Vec::new();
-        for grant in &self.grants {
-            let mut all = [Right::Read, Right::Write, Right::Admin].into_iter();
-            let on_everything = all.find(|one| one.on_everything() == *grant);
-            if on_everything > right {
-                grants.extend(right.map(|right| right.on_everything().to_owned()));
-            } else {
-                grants.push(grant.clone());
-            }
-        }
-        grants
-    }
-}
-
 impl Right {
-    fn on_everything(self) -> &'static str {
+    pub(super) fn on_everything(self) -> &'static str {
         match self {
             Right::Read => "read */*",
             Right::Write => "write */*",
@@ -231,38 +193,6 @@ pub enum Right {
     Write,
     /// Also change the cluster, and read tokens and credentials.
     Admin,
-}
-
-/// The result of changing what a credential allows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct ChangedCredential {
-    /// The credential after the change.
-    pub credential: Credential,
-    /// Whether it was changed or the request only checked.
-    pub outcome: ActionOutcome,
-    /// The position at which it was changed. In a dry run, the position at which the request was checked.
-    pub position: String,
-    /// Voters that have not confirmed the change. Until they are reachable again, they may still decide by the former rights.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unconfirmed: Vec<String>,
-    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<CredentialDetail>,
-}
-
-/// A new credential with its secret. `Debug` hides the secret.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
-pub struct NewCredential {
-    /// The id of the credential.
-    pub id: String,
-    /// The secret. It is not stored and cannot be shown again.
-    pub secret: String,
-    /// Voters that do not know the credential yet. They refuse its requests for records until they do.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unconfirmed: Vec<String>,
-    /// The credential. Missing in a dry run, and if it was revoked meanwhile.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<CredentialDetail>,
 }
 
 /// The result of a dry run that would create something.
@@ -292,14 +222,6 @@ pub struct RevokeResult {
 impl fmt::Debug for NewToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("NewToken")
-            .field("id", &self.id)
-            .finish_non_exhaustive()
-    }
-}
-
-impl fmt::Debug for NewCredential {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NewCredential")
             .field("id", &self.id)
             .finish_non_exhaustive()
     }

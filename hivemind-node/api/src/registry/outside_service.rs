@@ -33,7 +33,6 @@ const MAX_BYTES: usize = 64 << 10;
 
 /// An instance of a service on a named machine outside the cluster, or that machine itself.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct OutsideService {
     /// The machine on which the instance runs.
     pub node: OutsideNode,
@@ -46,7 +45,6 @@ pub struct OutsideService {
 
 /// Why a service cannot be an entry. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum OutsideServiceError {
     /// The name of the node is empty, too long, or has a control character.
     #[error("the name of a node must be one line of 1 to {MAX_NODE_NAME} bytes")]

@@ -28,7 +28,6 @@ const SERVING: u64 = 1;
 
 /// Why a service does not count as healthy.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum HealthError {
     /// TLS could not be set up. The kind is `NotFound` if the system does not trust the
     /// certificate.

@@ -266,7 +266,7 @@ mod tests {
             ("failing", false, Outcome::Fail),
         ] {
             let instance = json!({
-                "name": "web", "host": "web1", "port": 80, "tags": [], "addresses": [], "state": "reachable",
+                "id": "web:80", "name": "web", "host": "web1", "port": 80, "tags": [], "addresses": [], "state": "reachable",
                 "status": status, "awaits_check": awaits_check, "weight": 1, "served": true,
             });
             let instance = serde_json::from_value(instance).unwrap();

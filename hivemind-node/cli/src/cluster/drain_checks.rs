@@ -257,7 +257,7 @@ mod tests {
 
     fn primary_with(changes: &Value) -> ListedInstance {
         let mut fields = json!({
-            "name": "my-db", "written_name": "my_db", "host": "db1", "port": 5432, "tags": ["primary"],
+            "id": "db", "name": "my-db", "written_name": "my_db", "host": "db1", "port": 5432, "tags": ["primary"],
             "addresses": ["10.0.0.1"], "state": "reachable", "status": "passing", "weight": 1, "served": true,
         });
         for (name, value) in changes.as_object().unwrap() {

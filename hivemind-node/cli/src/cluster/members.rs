@@ -603,7 +603,7 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
         site.unwrap_or("any").to_owned()
     }) {
         warnings.extend(new_site_warning(client, args.site.as_ref(), "set the site again").await?);
-        plan.post(format!("/api/v1/members/{name}/site"), &SiteBody::new(site));
+        plan.post(format!("/api/v1/members/{name}/site"), &SiteBody { site });
     }
     for warning in warnings {
         plan.warn(warning);
@@ -690,7 +690,9 @@ async fn set_site(
     let result: SiteResult = client
         .post(
             &format!("/api/v1/members/{name}/site"),
-            &SiteBody::new(site.map(ToString::to_string)),
+            &SiteBody {
+                site: site.map(ToString::to_string),
+            },
         )
         .await?;
     printer.result(&result, |result| match &result.site {

@@ -54,7 +54,13 @@ pub(crate) async fn run(
         SiteSubcommand::Set { site, away } => {
             let seconds = whole_seconds(*away);
             let result: ChangedTimeAway = client
-                .post(PATH, &TimeAway::new(site.to_string(), seconds))
+                .post(
+                    PATH,
+                    &TimeAway {
+                        site: site.to_string(),
+                        away_s: seconds,
+                    },
+                )
                 .await?;
             if result.hosts == 0 && seconds > 0 {
                 printer.note(&format!(

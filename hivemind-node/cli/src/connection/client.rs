@@ -731,7 +731,7 @@ mod tests {
     use hivemind_core::printable::is_control;
 
     /// A service whose texts set the terminal title, clear the screen and add a table row.
-    const ATTACK: &str = r#"{"services":[{"name":"web\u001b]0;pwned\u0007\u001b[2J\nmail  web1  reachable","host":"evil","member_id":"1.1","port":80,
+    const ATTACK: &str = r#"{"services":[{"name":"web\u001b]0;pwned\u0007\u001b[2J\nmail  web1  reachable","id":"a","host":"evil","member_id":"1.1","port":80,
         "tags":["\u009b31m","\u202egnp"],"addresses":["10.0.0.1"],"state":"reachable",
         "status":"passing","weight":1,"served":true}],"total":1,"complete":true}"#;
 

@@ -305,7 +305,7 @@ async fn plan(
         plan.send(
             routes::region_size(name)
                 .post()
-                .json(&RegionSize::new(voters)),
+                .json(&RegionSize { voters }),
         );
     }
     Ok(plan)

@@ -201,7 +201,7 @@ impl StreamLimits {
 fn keep_versions(table: &StreamName, versions: u32) -> ApiRequest {
     routes::versions(table)
         .put()
-        .json(&KeptVersions::new(versions))
+        .json(&KeptVersions { versions })
 }
 
 /// The wanted limit, if it is stricter than the present one.

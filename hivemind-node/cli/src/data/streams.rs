@@ -242,9 +242,9 @@ async fn protect(
     is_protected: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let request = routes::protection(name)
-        .put()
-        .json(&LogProtection::new(is_protected));
+    let request = routes::protection(name).put().json(&LogProtection {
+        protected: is_protected,
+    });
     printer.result(
         &client.write::<LogProtection>(request).await?,
         |_| match is_protected {
@@ -276,11 +276,9 @@ async fn plan_protection(
         None
     };
     if plan.compare("protected", found, Some(is_protected), ToString::to_string) {
-        plan.send(
-            routes::protection(name)
-                .put()
-                .json(&LogProtection::new(is_protected)),
-        );
+        plan.send(routes::protection(name).put().json(&LogProtection {
+            protected: is_protected,
+        }));
     }
     Ok(plan)
 }
@@ -476,9 +474,12 @@ async fn queue(
             .await
     };
     let (count, _) = send_input("queued", subject, write).await?;
-    printer.result(&EventCount::new(count as u64), |_| {
-        format!("queued {} for {stream}\n", events_text(count as u64))
-    })
+    printer.result(
+        &EventCount {
+            count: count as u64,
+        },
+        |_| format!("queued {} for {stream}\n", events_text(count as u64)),
+    )
 }
 
 /// Sends standard input in batches. Returns the number of lines, and the last response.

@@ -84,9 +84,12 @@ pub(crate) async fn run(
         counted(salvage.count, "record")
     );
     match result {
-        Ok(()) => printer.result(&Salvaged::new(salvage.count), |_| {
-            format!("{done} of the region {}\n", args.name)
-        }),
+        Ok(()) => printer.result(
+            &Salvaged {
+                count: salvage.count,
+            },
+            |_| format!("{done} of the region {}\n", args.name),
+        ),
         Err(error) if salvage.count > 0 => Err(error.after(&format!("this command {done}"))),
         Err(error) => Err(error),
     }
@@ -288,7 +291,8 @@ fn bodies(entries: &[Entry]) -> Vec<SalvageBody> {
             .flat_map(bodies)
             .collect();
     }
-    let mut body = SalvageBody::default();
-    body.entries = data_encoding::BASE64.encode(&encoded);
+    let body = SalvageBody {
+        entries: data_encoding::BASE64.encode(&encoded),
+    };
     vec![body]
 }

@@ -47,7 +47,11 @@ pub(super) async fn send(
                 progress_text(chunk.offset, chunk.size)
             ));
         }
-        let body = UploadPiece::new(chunk.size, chunk.offset, STANDARD.encode(&chunk.bytes));
+        let body = UploadPiece {
+            size: chunk.size,
+            offset: chunk.offset,
+            base64: STANDARD.encode(&chunk.bytes),
+        };
         client
             .post::<UploadProgress>(&format!("/api/v1/uploads/{id:032x}"), &body)
             .await

@@ -157,8 +157,9 @@ async fn disable(
     yes: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut body = AcmeDisableBody::default();
-    body.domains = domains.to_vec();
+    let body = AcmeDisableBody {
+        domains: domains.to_vec(),
+    };
     let path = format!("{PATH}/disable");
     if !yes {
         let before: AcmeStatus = client.get(PATH).await?;
@@ -196,14 +197,15 @@ async fn retry(
     name: Option<&String>,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut body = AcmeRetryBody::default();
-    // People paste the address from their browser.
-    body.name = name.map(|name| {
-        Url::split(name)
-            .host()
-            .trim_end_matches('.')
-            .to_ascii_lowercase()
-    });
+    let body = AcmeRetryBody {
+        // People paste the address from their browser.
+        name: name.map(|name| {
+            Url::split(name)
+                .host()
+                .trim_end_matches('.')
+                .to_ascii_lowercase()
+        }),
+    };
     let change: AcmeChange = client.post(&format!("{PATH}/retry"), &body).await?;
     printer.result(&change, |change| {
         let status = &change.status;

@@ -490,8 +490,10 @@ fn names(result: &HostServicesResult) -> String {
 }
 
 fn parse_address(text: &str) -> Result<String, String> {
-    let mut entry = ServiceEntry::default();
-    entry.address = text.to_owned();
+    let entry = ServiceEntry {
+        address: text.to_owned(),
+        ..Default::default()
+    };
     match text.parse::<std::net::IpAddr>() {
         Ok(address) => Ok(address.to_string()),
         Err(_) if entry.host_name().is_some() => Ok(entry.address),

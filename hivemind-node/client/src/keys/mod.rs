@@ -2,7 +2,6 @@
 
 pub(crate) mod fenced_transaction;
 pub(crate) mod key_client;
-pub(crate) mod key_pages;
 pub(crate) mod partial_lists;
 pub(crate) mod stale_reads;
 pub(crate) mod transaction;
@@ -15,7 +14,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::partial_lists::require_whole;
-use crate::keys::key_pages::{KeyPages, RecordSelection};
+use crate::key_pages::{KeyPages, RecordSelection};
 use crate::sending::Requests as _;
 use crate::{
     ClientError, Consistency, NewRecord, Record, RegionClient, Revision, StreamName, Subject,

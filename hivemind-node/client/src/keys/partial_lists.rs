@@ -14,10 +14,10 @@ use hivemind_records::{Query, Refusal, check_registry_key};
 use hivemind_types::wire::grants::Right;
 use tokio::time::timeout;
 
+use crate::key_pages::{KeyPages, RecordSelection};
 use crate::keys::key_client::KeyClient;
-use crate::keys::key_pages::{KeyPages, RecordSelection};
-use crate::node_access::{BoxFuture, NodeSide as _};
-use crate::sending::Requests as _;
+use crate::node_access::NodeSide as _;
+use crate::sending::{BoxFuture, Requests as _};
 use crate::{
     ClientError, Consistency, Records, RegionClient, Revision, StreamName, Subject, SubjectFilter,
 };

@@ -86,7 +86,6 @@ impl Transaction {
 
     /// Fails with [`ClientError::LockLost`] unless a lock of this region is held with this
     /// [token](crate::Lock::token). So a former holder cannot write, however long it was paused.
-
     pub fn check_lock(mut self, name: &str, token: u64) -> Self {
         match lock_name(name) {
             Ok(name) => self.steps.check_lock(name, Revision(token)),

@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use self::table::{Contender, Holder, entry_name, lock_name};
 use self::wait_queue::{QueueEntry, QueueStatus};
-use crate::node_access::BoxFuture;
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
+use crate::sending::BoxFuture;
 use crate::stop::Stop;
 use crate::unique_id::unique_id;
 use crate::{ClientError, RETRY_DELAY, RegionClient, Revision};

@@ -9,7 +9,7 @@ use hivemind_api::registry::{Entry, EntryName, EntryPath, TABLE};
 use hivemind_records::{Query, requests};
 use serde_json::json;
 
-use crate::keys::key_pages::RecordSelection;
+use crate::key_pages::RecordSelection;
 use crate::renewals::Lease;
 use crate::request::ApiRequest;
 use crate::routes::{self, Route};

@@ -20,10 +20,9 @@ use time::format_description::well_known::Rfc3339;
 
 use super::http_client::{HttpClient, parse};
 use super::node_client::ApiResponse;
-use crate::node_access::BoxFuture;
 use crate::request::{ApiRequest, IDEMPOTENCY_KEY};
 use crate::routes::{self, Route};
-use crate::sending::{DatedReply, Link};
+use crate::sending::{BoxFuture, DatedReply, Link};
 use crate::{ClientError, Consistency, RegionClient};
 
 /// How long a node may wait for records.
@@ -256,21 +255,8 @@ impl HttpClient {
             .in_region(region)
             .with("from", time)
             .with("limit", 1);
-        let page: model::RecordPage = match self
-            .send(
-                &path
-                    .with("consistency", consistency_text(consistency))
-                    .get(),
-            )
-            .await
-        {
-            Err(ClientError::Rejected(problem))
-                if problem.error_kind() == Some(ApiErrorKind::BadQuery) =>
-            {
-                return Ok(None);
-            }
-            response => parse(&response?)?,
-        };
+        let path = path.with("consistency", consistency_text(consistency));
+        let page: model::RecordPage = parse(&self.send(&path.get()).await?)?;
         Ok(Some(Revision(
             page.records
                 .first()

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hivemind_records::{Query, ReadStart, Revision};
 
-use crate::keys::key_pages::{KeyPages, RecordSelection};
+use crate::key_pages::{KeyPages, RecordSelection};
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};
 

@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use self::cursor::{WatchCursor, has_news};
 use crate::chunks::PageReader;
-use crate::keys::key_pages::RecordSelection;
+use crate::key_pages::RecordSelection;
 use crate::keys::partial_lists::require_whole;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, RETRY_DELAY, Records, RegionClient};

@@ -61,7 +61,6 @@ pub enum NodeBackupError {
 
 /// Why [`NodeHandle::start_backup`] failed.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum StartBackupError {
     /// The node does not have the data or the key.
     #[error(transparent)]

@@ -245,11 +245,12 @@ pub(crate) enum ToExecutor {
     ReadOutput(OutputRequest),
     /// Asks for the methods of the host.
     Describe,
+    /// Never sent. It keeps the numbers of the other variants.
     Rollout(RolloutReply),
     /// An order to start a command, and the path of its file.
     OrderWithFile(Order, PathBuf),
     /// Asks for the end of the output of the run with this nonce.
     ReadOutputEnd(u128),
-    /// Like `Rollout`, for a request with a scope.
+    /// The reply to a request of a rollout or a reboot.
     Turn(RolloutReply, Box<Details>),
 }

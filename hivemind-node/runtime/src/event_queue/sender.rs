@@ -151,7 +151,7 @@ impl Sender {
                         .next()
                         .map_or(0, <[Entry]>::len),
                 );
-                self.handle_refusal(entries, error.into()).await
+                self.handle_refusal(entries, error).await
             }
             Err(error) => Err(error),
         }

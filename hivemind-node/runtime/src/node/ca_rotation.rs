@@ -18,7 +18,6 @@ use crate::enroll::ca_key_store::CaKeyStore;
 
 /// Why no new CA was announced. Nothing changed unless the variant says so.
 #[derive(Debug, Error)]
-#[non_exhaustive]
 pub enum CaRotationError {
     /// This node does not have the CA's key.
     #[error("this node does not have the CA's key; send the request to a voter")]

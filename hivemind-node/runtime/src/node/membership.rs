@@ -169,8 +169,10 @@ impl NodeHandle {
         let Some(registry) = self.role_handle::<ServiceRegistry>() else {
             return;
         };
-        let mut request = ChangeRequest::default();
-        request.is_shutting_down = true;
+        let request = ChangeRequest {
+            is_shutting_down: true,
+            ..Default::default()
+        };
         // If this fails, the instances leave the rotation when their ports close.
         drop(timeout(ANNOUNCE_TIMEOUT, registry.change(request)).await);
     }

@@ -150,8 +150,10 @@ pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
             && !services.entries.is_empty()
             && let Some(registry) = node.role_handle::<ServiceRegistry>()
         {
-            let mut request = ChangeRequest::default();
-            request.is_ephemeral = true;
+            let request = ChangeRequest {
+                is_ephemeral: true,
+                ..Default::default()
+            };
             // The role reports it as a problem if it cannot publish.
             drop(registry.change(request).await);
         }

@@ -350,7 +350,7 @@ impl NodeHandle {
             }
         };
         let whole = issue(grants.clone());
-        if ControlOperation::try_from(whole.clone()).is_ok() {
+        if hivemind_types::check_encoding(&whole).is_ok() {
             return self.propose_creation(whole).await.map(|()| created);
         }
         // These grants do not fit into the operation. They come second, so the credential never

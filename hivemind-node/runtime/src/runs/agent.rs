@@ -169,12 +169,8 @@ impl Executors {
     }
 
     fn send_reply(&mut self, mut reply: RolloutReply) {
-        if reply.takes_details {
-            let details = Box::new(reply.take_details());
-            self.send(ToExecutor::Turn(reply, details));
-        } else {
-            self.send(ToExecutor::Rollout(reply));
-        }
+        let details = Box::new(reply.take_details());
+        self.send(ToExecutor::Turn(reply, details));
     }
 
     async fn pass_on(&mut self, node: &NodeHandle, released: Released) {
@@ -218,11 +214,10 @@ impl Executors {
                     }
                     FromExecutor::OutputEnd(nonce, end) => self.transfers.handle_output(nonce, end),
                     FromExecutor::Output(request, chunk) => node.send_input(MachineInput::Output { request, chunk }).await,
+                    FromExecutor::Rollout(_) | FromExecutor::Reboot(_) => {}
                     // The executor retries what is dropped.
-                    FromExecutor::Rollout(request) => drop(self.to_rollouts.try_send(request)),
-                    FromExecutor::Reboot(request) => drop(self.to_reboots.try_send(request)),
                     FromExecutor::Turn { mut request, scope, reboots } => {
-                        request.scope = Some(scope);
+                        request.scope = scope;
                         let responder = if reboots { &self.to_reboots } else { &self.to_rollouts };
                         drop(responder.try_send(request));
                     }

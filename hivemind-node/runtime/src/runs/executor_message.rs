@@ -16,11 +16,10 @@ pub(super) enum FromExecutor {
     Output(OutputRequest, Option<OutputChunk>),
     /// The methods, or why no command can run.
     Methods(Result<BTreeMap<String, MethodDescription>, String>),
-    /// Only from an executor of version 0.1.4 or older, like `Reboot`.
+    /// Never sent. It keeps the numbers of the other variants, like `Reboot`.
     Rollout(RolloutRequest),
     /// The end of the output of the run with this nonce. `None` if the host has none.
     OutputEnd(u128, Option<OutputChunk>),
-    /// Like `Rollout`, for the whole host.
     Reboot(RolloutRequest),
     /// A request of a rollout or a reboot.
     Turn {

@@ -234,7 +234,6 @@ impl ExecutorTask {
                         .try_send(reply.with_details(*details));
                 }
             }
-            // Only an older executor asks for this.
             ToExecutor::Rollout(_) => {}
             ToExecutor::Describe => {
                 let methods = self.prepare().map(|()| self.commands.describe());

@@ -118,7 +118,11 @@ pub(super) async fn put_chunk(
     upload: u128,
     chunk: Piece,
 ) -> Result<u64, ClientError> {
-    let body = model::UploadPiece::new(chunk.size, chunk.offset, BASE64.encode(&chunk.bytes));
+    let body = model::UploadPiece {
+        size: chunk.size,
+        offset: chunk.offset,
+        base64: BASE64.encode(&chunk.bytes),
+    };
     Ok(http
         .call::<model::UploadProgress>(&routes::upload(upload).post().json(&body))
         .await?

@@ -21,8 +21,10 @@ pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Recei
             && let Some(registry) = node.role_handle::<ServiceRegistry>()
             && published_labels(node).await != labels
         {
-            let mut request = ChangeRequest::default();
-            request.labels = Some(labels);
+            let request = ChangeRequest {
+                labels: Some(labels),
+                ..Default::default()
+            };
             // The role reports it as a problem if it cannot publish.
             drop(registry.change(request).await);
         }

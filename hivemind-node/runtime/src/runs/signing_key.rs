@@ -52,7 +52,6 @@ impl SigningKey {
     }
 
     /// Signs a command for these hosts, together with a random number and the time.
-
     pub fn sign(
         &self,
         spec: RunSpec,

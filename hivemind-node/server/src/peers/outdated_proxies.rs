@@ -97,10 +97,10 @@ fn silent_proxies(view: &View) -> Vec<(&MemberInfo, IpAddr)> {
 }
 
 fn describe(host: &MemberInfo, services: Option<Vec<String>>) -> OutdatedProxy {
-    let mut proxy = OutdatedProxy::default();
-    proxy.host = host.name.to_string();
-    proxy.services = services;
-    proxy
+    OutdatedProxy {
+        host: host.name.to_string(),
+        services,
+    }
 }
 
 /// Returns the proxy if the port is open. Linux takes an unspecified address for loopback.

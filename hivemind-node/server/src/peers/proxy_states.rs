@@ -79,11 +79,13 @@ pub(crate) fn own_states(node: &NodeHandle) -> ProxyRouteStates {
 }
 
 fn listed(state: RouteState) -> ProxyRouteState {
-    let mut listed = ProxyRouteState::default();
-    listed.server_name = state.server_name;
-    listed.path = state.path;
-    listed.digest = state.digest;
-    listed.left_out = state.left_out;
+    let mut listed = ProxyRouteState {
+        server_name: state.server_name,
+        path: state.path,
+        digest: state.digest,
+        left_out: state.left_out,
+        ..Default::default()
+    };
     let milliseconds = |seconds: u64| seconds.saturating_mul(1000);
     listed.certificate_expires_ms = state.certificate_expiry.map(milliseconds);
     listed.certificate_renewal_ms = state.certificate_renewal.map(milliseconds);

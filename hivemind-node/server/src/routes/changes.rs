@@ -134,11 +134,11 @@ pub(super) async fn choose_site(
     if request.options.dry_run {
         return request.respond(
             checked,
-            &SiteResult::new(
+            &SiteResult {
                 site,
-                ActionOutcome::DryRun,
-                checked.cluster_state.position().to_string(),
-            ),
+                outcome: ActionOutcome::DryRun,
+                position: checked.cluster_state.position().to_string(),
+            },
         );
     }
     let position = commit(
@@ -151,7 +151,11 @@ pub(super) async fn choose_site(
     tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
     request.respond(
         &*request.view_after_change()?,
-        &SiteResult::new(site, ActionOutcome::Committed, position.to_string()),
+        &SiteResult {
+            site,
+            outcome: ActionOutcome::Committed,
+            position: position.to_string(),
+        },
     )
 }
 

@@ -212,13 +212,15 @@ impl Survey {
     }
 
     fn state_machine(&self, group: GroupId, name: &str) -> StateMachineReport {
-        let mut report = StateMachineReport::default();
-        report.name = name.to_owned();
-        report.stored_on = self
-            .holders(group)
-            .into_iter()
-            .map(|node| self.name_of(node))
-            .collect();
+        let mut report = StateMachineReport {
+            name: name.to_owned(),
+            stored_on: self
+                .holders(group)
+                .into_iter()
+                .map(|node| self.name_of(node))
+                .collect(),
+            ..Default::default()
+        };
         let Some(health) = self.health(group) else {
             return report;
         };
@@ -303,9 +305,11 @@ impl Survey {
                 .into_iter()
                 .map(|node| member_ref(&self.view, node))
                 .collect();
-            placement
-                .sites
-                .push(SiteVoters::new(site.map(str::to_owned), voters, is_needed));
+            placement.sites.push(SiteVoters {
+                site: site.map(str::to_owned),
+                voters,
+                needed: is_needed,
+            });
         }
         Some(placement)
     }
@@ -381,22 +385,22 @@ impl Survey {
 
     fn report_of(&self, verdict: &Verdict) -> ComparisonReport {
         let name_of = |node: &NodeId| self.name_of(*node);
-        let mut report = ComparisonReport::default();
-        report.result = match verdict.finding {
-            ComparisonFinding::Equal => ComparisonResult::Equal,
-            ComparisonFinding::Alone => ComparisonResult::Alone,
-            ComparisonFinding::Incomplete => ComparisonResult::Incomplete,
-            ComparisonFinding::Outvoted => ComparisonResult::Outvoted,
-            ComparisonFinding::Undecided => ComparisonResult::Undecided,
-        };
-        report.index = verdict.index;
-        report.time_ms = verdict.time.0;
-        report.agreeing = verdict.agreeing.iter().map(name_of).collect();
-        report.differing = verdict.differing.iter().map(name_of).collect();
-        report.unchecked = verdict.unchecked.iter().map(name_of).collect();
-        report.trusted = verdict.trusted.as_ref().map(name_of);
-        report.parts.clone_from(&verdict.parts);
-        report
+        ComparisonReport {
+            result: match verdict.finding {
+                ComparisonFinding::Equal => ComparisonResult::Equal,
+                ComparisonFinding::Alone => ComparisonResult::Alone,
+                ComparisonFinding::Incomplete => ComparisonResult::Incomplete,
+                ComparisonFinding::Outvoted => ComparisonResult::Outvoted,
+                ComparisonFinding::Undecided => ComparisonResult::Undecided,
+            },
+            index: verdict.index,
+            time_ms: verdict.time.0,
+            agreeing: verdict.agreeing.iter().map(name_of).collect(),
+            differing: verdict.differing.iter().map(name_of).collect(),
+            unchecked: verdict.unchecked.iter().map(name_of).collect(),
+            trusted: verdict.trusted.as_ref().map(name_of),
+            parts: verdict.parts.clone(),
+        }
     }
 
     fn region_name(&self, group: GroupId) -> Option<&str> {

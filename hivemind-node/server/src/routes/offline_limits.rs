@@ -57,12 +57,12 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     if request.options.dry_run {
         return request.respond(
             &view,
-            &ChangedTimeAway::new(
+            &ChangedTimeAway {
                 changed,
                 hosts,
-                ActionOutcome::DryRun,
-                state.position().to_string(),
-            ),
+                outcome: ActionOutcome::DryRun,
+                position: state.position().to_string(),
+            },
         );
     }
     let position = commit(
@@ -75,11 +75,11 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
     request.respond(
         &view,
-        &ChangedTimeAway::new(
+        &ChangedTimeAway {
             changed,
             hosts,
-            ActionOutcome::Committed,
-            position.to_string(),
-        ),
+            outcome: ActionOutcome::Committed,
+            position: position.to_string(),
+        },
     )
 }

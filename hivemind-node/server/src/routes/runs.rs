@@ -328,8 +328,9 @@ async fn file(request: &RequestContext, query: &OutputQuery) -> Result<Response,
         offset: query.known_bytes,
         max: MAX_CHUNK_BYTES as u64,
     };
-    let mut part = model::SentFilePart::default();
-    part.base64 = STANDARD.encode(access.read(read).await?);
+    let part = model::SentFilePart {
+        base64: STANDARD.encode(access.read(read).await?),
+    };
     request.respond(&*request.view()?, &part)
 }
 
@@ -356,13 +357,14 @@ async fn upload(request: &RequestContext) -> Result<Response, ApiError> {
             "a piece has 1 to 512 KiB, and ends within `size`; only the last one can be smaller",
         ));
     }
-    let mut progress = model::UploadProgress::default();
-    progress.received = RegionAccess::new(request)
-        .propose(requests::UploadRunFile {
-            upload: upload_id(request)?,
-            piece,
-        })
-        .await?;
+    let progress = model::UploadProgress {
+        received: RegionAccess::new(request)
+            .propose(requests::UploadRunFile {
+                upload: upload_id(request)?,
+                piece,
+            })
+            .await?,
+    };
     request.respond(&*request.view()?, &progress)
 }
 
@@ -469,10 +471,11 @@ async fn show(request: &RequestContext, query: &RunDetailQuery) -> Result<Respon
             .read(requests::ReplacedTurns { id })
             .await?
         {
-            let mut replaced = model::ReplacedTurn::default();
-            replaced.run = turn.run.to_string();
-            replaced.host = turn.host.to_string();
-            replaced.active = turn.is_active;
+            let replaced = model::ReplacedTurn {
+                run: turn.run.to_string(),
+                host: turn.host.to_string(),
+                active: turn.is_active,
+            };
             detail.replaced.push(replaced);
         }
     }
@@ -572,11 +575,11 @@ fn host_json(
 }
 
 fn file_json(file: &RunFile) -> model::SentFile {
-    let mut sent = model::SentFile::default();
-    sent.name = file.name().to_owned();
-    sent.bytes = file.bytes();
-    sent.sha256 = file.hash().to_string();
-    sent
+    model::SentFile {
+        name: file.name().to_owned(),
+        bytes: file.bytes(),
+        sha256: file.hash().to_string(),
+    }
 }
 
 fn run_json(run: &RunSummary) -> model::Run {

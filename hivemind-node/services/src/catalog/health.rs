@@ -7,7 +7,6 @@ use imbl::{OrdMap, OrdSet};
 
 /// The instances of a service. Each one counts in exactly one public field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ServiceHealth {
     /// Their checks pass or warn, or they have none.
     pub healthy: u64,

@@ -12,7 +12,7 @@ use hivemind_sections::catalog::{
     CatalogHost, CatalogInstance, Readiness, Registration, Viewpoint, is_absent,
 };
 use hivemind_sections::{HealthRank, HealthStatus, PortProbes, SilentHost};
-use hivemind_types::wire::codec::drain_owner::DrainOwner;
+use hivemind_types::DrainOwner;
 
 use super::members::{labels_of, state};
 use super::run_drains::{draining_run, owner_of_entry};

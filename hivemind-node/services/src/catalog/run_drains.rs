@@ -2,7 +2,7 @@
 
 use hivemind_core::wire::run::RunId;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_types::wire::codec::drain_owner::DrainOwner;
+use hivemind_types::DrainOwner;
 
 /// `None` if the instance has no drain of its own.
 pub(super) fn owner_of_entry(services: &HostServices, entry: &ServiceEntry) -> Option<DrainOwner> {

@@ -20,7 +20,6 @@ pub(super) struct EventLog {
 
 /// The events after a position.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct EventsAfter {
     /// The events that are missing before the first one.
     pub gap: Option<Gap>,

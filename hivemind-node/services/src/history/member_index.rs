@@ -39,7 +39,6 @@ struct MemberOccurrences {
 
 /// The history of one member.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct MemberEntries {
     /// The latest entries, oldest first.
     pub entries: Vec<HistoryEntry>,

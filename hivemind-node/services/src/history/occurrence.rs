@@ -70,7 +70,6 @@ pub(super) struct Whereabouts {
 /// A successful request of an administrator. It tells the author of a change, which the events of
 /// the log do not have.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct AdminRequest {
     /// What the client has asked for.
     pub line: String,

@@ -120,19 +120,20 @@ fn definition(fields: &Fields, name: String) -> Result<Box<CheckSpec>, Refusal> 
             ));
         }
     };
-    let mut check = CheckSpec::default();
-    check.name = name;
-    check.notes = fields.get("Notes")?;
-    check.probe = probe;
-    check.interval = interval;
-    check.timeout = time("Timeout")?.unwrap_or(Duration::from_secs(10));
-    check.failures = fields.get("FailuresBeforeCritical")?;
-    check.failures_before_warning = fields.get_or_default("FailuresBeforeWarning");
-    check.successes = fields.get("SuccessBeforePassing")?;
-    check.first_status = status(fields)?;
-    // As in Consul: a service that starts slowly must not be removed.
-    check.remove_after =
-        time("DeregisterCriticalServiceAfter")?.map(|time| time.max(Duration::from_mins(1)));
+    let check = CheckSpec {
+        name,
+        notes: fields.get("Notes")?,
+        probe,
+        interval,
+        timeout: time("Timeout")?.unwrap_or(Duration::from_secs(10)),
+        failures: fields.get("FailuresBeforeCritical")?,
+        failures_before_warning: fields.get_or_default("FailuresBeforeWarning"),
+        successes: fields.get("SuccessBeforePassing")?,
+        first_status: status(fields)?,
+        // As in Consul: a service that starts slowly must not be removed.
+        remove_after: time("DeregisterCriticalServiceAfter")?
+            .map(|time| time.max(Duration::from_mins(1))),
+    };
     Ok(Box::new(check))
 }
 

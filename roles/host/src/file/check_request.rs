@@ -35,11 +35,13 @@ pub(crate) fn is_valid(probe: &UrlProbe) -> bool {
 
 /// Reads the options, as a probe without a URL. Invalid ones are errors, and are left out.
 pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> UrlProbe {
-    let mut probe = UrlProbe::default();
-    probe.method = table
-        .optional("check_method")
-        .and_then(|field| read_method(&field, errors))
-        .map(str::to_owned);
+    let mut probe = UrlProbe {
+        method: table
+            .optional("check_method")
+            .and_then(|field| read_method(&field, errors))
+            .map(str::to_owned),
+        ..Default::default()
+    };
     let headers = table
         .optional("check_headers")
         .map(|field| read_headers(&field, errors))

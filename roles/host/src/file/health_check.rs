@@ -125,8 +125,10 @@ fn read_common(
     service: &ServiceEntry,
     errors: &mut ErrorList,
 ) -> CheckSpec {
-    let mut check = CheckSpec::default();
-    check.name = CheckSpec::default_name(&service.name);
+    let mut check = CheckSpec {
+        name: CheckSpec::default_name(&service.name),
+        ..Default::default()
+    };
     let mut time = |key, example, max| {
         table
             .optional(key)?

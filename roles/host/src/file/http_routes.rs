@@ -156,10 +156,12 @@ fn check_redirect_loop(
 
 fn read_options(table: &TableReader<'_>, errors: &mut ErrorList) -> RouteOptions {
     let mut flag = |key, example| table.optional(key)?.boolean(example, errors);
-    let mut options = RouteOptions::default();
-    options.keepalive = flag("keepalive", "`keepalive = true`") == Some(true);
-    options.sticky = flag("sticky", "`sticky = true`") == Some(true);
-    options.grpc = flag("grpc", "`grpc = true`") == Some(true);
+    let mut options = RouteOptions {
+        keepalive: flag("keepalive", "`keepalive = true`") == Some(true),
+        sticky: flag("sticky", "`sticky = true`") == Some(true),
+        grpc: flag("grpc", "`grpc = true`") == Some(true),
+        ..Default::default()
+    };
     let buffering = flag("buffering", "`buffering = false`");
     options.buffering = buffering == Some(true);
     options.unbuffered = buffering == Some(false);

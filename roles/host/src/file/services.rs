@@ -145,14 +145,16 @@ fn unknown_value(found: &str, known: &'static str) -> FileProblem {
 fn read_service(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<ServiceEntry> {
     let name = read_name(table, errors);
     let port = read_port(table, errors);
-    let mut service = ServiceEntry::default();
-    service.id = table
-        .optional("id")
-        .and_then(|field| read_line(&field, "`id = \"web-1\"`", errors));
-    service.tags = read_tags(table, errors);
-    service.meta = read_meta(table, errors);
-    service.weight = read_weight(table, errors);
-    service.when_all_fail = read_when_all_fail(table, errors);
+    let mut service = ServiceEntry {
+        id: table
+            .optional("id")
+            .and_then(|field| read_line(&field, "`id = \"web-1\"`", errors)),
+        tags: read_tags(table, errors),
+        meta: read_meta(table, errors),
+        weight: read_weight(table, errors),
+        when_all_fail: read_when_all_fail(table, errors),
+        ..Default::default()
+    };
     read_address(table, &mut service, errors);
     service.name = name?;
     service.port = port?;

@@ -736,12 +736,14 @@ mod tests {
             .to_publish(&services, None)
             .expect("nothing is missing");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mut check = CheckSpec::default();
-        check.probe = Probe::Url(UrlProbe::new(format!(
-            "tcp://{}",
-            listener.local_addr().unwrap()
-        )));
-        check.timeout = Duration::from_secs(30);
+        let check = CheckSpec {
+            probe: Probe::Url(UrlProbe::new(format!(
+                "tcp://{}",
+                listener.local_addr().unwrap()
+            ))),
+            timeout: Duration::from_secs(30),
+            ..Default::default()
+        };
         services.checks.push((key(80), check));
         checks.set(&services, &Reports::new());
         assert_eq!(

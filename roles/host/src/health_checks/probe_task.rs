@@ -338,9 +338,11 @@ mod tests {
 
     #[test]
     fn the_health_changes_after_enough_results_in_a_row() {
-        let mut check = CheckSpec::default();
-        check.failures = 3;
-        check.successes = 2;
+        let check = CheckSpec {
+            failures: 3,
+            successes: 2,
+            ..Default::default()
+        };
         let mut state = State::default();
         let mut results = |text: &str| -> String {
             let update = |char| {
@@ -373,10 +375,12 @@ mod tests {
     #[test]
     fn fewer_failures_can_be_a_warning_that_only_enough_successes_end() {
         use HealthStatus::{Failing, Passing, Warning};
-        let mut check = CheckSpec::default();
-        check.failures_before_warning = 2;
-        check.failures = 3;
-        check.successes = 2;
+        let check = CheckSpec {
+            failures_before_warning: 2,
+            failures: 3,
+            successes: 2,
+            ..Default::default()
+        };
         let mut state = State::default();
         let results = [
             Passing, Failing, Failing, Passing, Passing, Failing, Failing, Failing,

@@ -178,9 +178,11 @@ impl OwnServices {
         self.reports.extend(reports);
         self.add(addition);
         self.size_bound = Some(size_bound);
-        let mut response = ChangeResponse::default();
-        response.concerned = effects.concerned;
-        response.is_deferred = true;
+        let response = ChangeResponse {
+            concerned: effects.concerned,
+            is_deferred: true,
+            ..Default::default()
+        };
         Some(response)
     }
 

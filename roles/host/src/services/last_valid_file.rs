@@ -132,12 +132,14 @@ enum Verification {
 
 impl StoredCheck {
     fn into_spec(self) -> CheckSpec {
-        let mut check = CheckSpec::default();
-        check.name = CheckSpec::default_name(&self.service);
-        check.interval = self.interval;
-        check.timeout = self.timeout;
-        check.failures = self.failures;
-        check.successes = self.successes;
+        let mut check = CheckSpec {
+            name: CheckSpec::default_name(&self.service),
+            interval: self.interval,
+            timeout: self.timeout,
+            failures: self.failures,
+            successes: self.successes,
+            ..Default::default()
+        };
         match self.target {
             StoredTarget::Http {
                 tls,

@@ -10,9 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use hivemind_sections::ServiceSelector;
 use hivemind_sections::catalog::{HostServices, RolloutStage, ServiceEntry, names};
 use hivemind_types::problem::ProblemKind;
-use hivemind_types::wire::codec::drain_owner::DrainOwner;
 use hivemind_types::wire::run::RunId;
-use hivemind_types::{ProblemSubject, Symptom};
+use hivemind_types::{DrainOwner, ProblemSubject, Symptom};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

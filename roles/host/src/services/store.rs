@@ -92,7 +92,6 @@ fn service_text(key: &ServiceKey) -> String {
     match key {
         ServiceKey::Id(id) => format!("id={id}"),
         ServiceKey::Port(label, port) => format!("{label}:{port}"),
-        _ => key.to_string(),
     }
 }
 

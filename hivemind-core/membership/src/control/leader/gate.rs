@@ -1,11 +1,11 @@
 //! Enables the features up to version 0.1.5, which this version needs.
 //!
 //! The gate has no operation of its own, because 0.1.5 must still be able to read the log. It does
-//! not wait for any host either: one that never returns would leave the cluster no way forward.
+//! not wait for any host either: a host that never returns would leave the cluster no way forward.
 //! The leader takes two steps, and a new leader continues where the log ends:
 //!
 //! 1. It declares the features for each member that lacks them. A node that is older than 0.1.5
-//!    cannot connect, so that member supports them when it is heard again.
+//!    cannot connect, so that member supports them when it connects again.
 //! 2. It releases the holds on them, and enables them.
 
 use hivemind_types::cluster_state::ClusterState;

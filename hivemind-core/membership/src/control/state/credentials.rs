@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hivemind_types::cluster_state::{ClusterState, KnownCredential};
+use hivemind_types::feature_hold::held_feature;
 use hivemind_types::ids::Digest256;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{
@@ -13,7 +14,6 @@ use hivemind_types::wire::credential_terms::{
     CredentialTerms, FormerSecret, MAX_FORMER_SECRETS, MAX_KEPT_SECRETS, MAX_LIFETIME, Period,
 };
 use hivemind_types::wire::event::{Event, EventDetail};
-use hivemind_types::wire::feature_hold::held_feature;
 use hivemind_types::wire::grants::Grants;
 
 use super::{DecidedEvent, Decision, DetailedDecision};
@@ -55,9 +55,11 @@ pub(super) fn issue(
     if is_for_monitoring && (credential.right.is_some() || credential.grants != Grants::default()) {
         return Err(invalid(ONLY_MONITORING));
     }
-    let mut terms = CredentialTerms::default();
-    terms.lifetime = ttl.map(|ttl| period(now, ttl)).transpose()?;
-    terms.is_for_monitoring = is_for_monitoring;
+    let terms = CredentialTerms {
+        lifetime: ttl.map(|ttl| period(now, ttl)).transpose()?,
+        is_for_monitoring,
+        ..Default::default()
+    };
     let detail = Some(EventDetail::CredentialTerms {
         hash: credential.hash,
         terms,

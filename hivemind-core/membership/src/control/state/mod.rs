@@ -31,6 +31,7 @@ pub(super) mod voters;
 
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_types::feature_hold;
 use hivemind_types::ids::{ClusterId, Epoch, NodeId, ProposalId};
 use hivemind_types::keys::Keys;
 use hivemind_types::time::Timestamp;
@@ -39,7 +40,6 @@ use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::ephemeral::refuse_votes;
 use hivemind_types::wire::event::{Event, EventDetail, LeaveReason, LogEvent};
-use hivemind_types::wire::feature_hold;
 use hivemind_types::wire::member_info::MemberInfo;
 use serde::{Deserialize, Serialize};
 
@@ -387,7 +387,6 @@ impl ReplicatedState {
             ControlOperation::TransferLeadership { .. } => Err(Refusal::Invalid {
                 reason: "a leadership transfer is not applied from the log".into(),
             }),
-            _ => unreachable!("each operation has an arm"),
         };
         Ok(decision?.map(|event| DecidedEvent {
             event,

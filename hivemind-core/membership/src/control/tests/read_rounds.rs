@@ -14,7 +14,7 @@ use crate::protocol::node_message::{ControlGroupMessage, NodeMessage};
 const SOON: Duration = Duration::from_millis(20);
 
 /// The voters have the feature `v0-1-3`, and the leader has timed its followers.
-fn upgraded(voters: u64) -> Network {
+fn settled(voters: u64) -> Network {
     let mut net = Network::of_voters(1, voters);
     // A first comparison of the replicas would add its own messages.
     net.run(Duration::from_secs(3));
@@ -81,7 +81,7 @@ pub(super) fn is_confirmed_at_once(
 #[test]
 fn a_read_takes_two_messages_for_each_follower_that_a_quorum_needs() {
     for (voters, messages) in [(1, 0), (3, 2), (5, 4)] {
-        let mut net = upgraded(voters);
+        let mut net = settled(voters);
         for reader in net.ids() {
             assert_eq!(
                 recipients_of_read(&mut net, reader).len(),
@@ -93,19 +93,8 @@ fn a_read_takes_two_messages_for_each_follower_that_a_quorum_needs() {
 }
 
 #[test]
-fn a_follower_names_its_term_only_if_all_voters_understand_that() {
-    let mut net = Network::of_voters(1, 3);
-    recipients_of_read(&mut net, V1);
-    assert_eq!(recipients_of_read(&mut net, V3), [V1, V2, V1, V3]);
-    assert!(net.sent().any(|(_, _, message)| matches!(
-        message,
-        NodeMessage::Control(ControlGroupMessage::ReadIndex { .. })
-    )));
-}
-
-#[test]
 fn a_silent_follower_delays_only_one_read_and_is_asked_again_later() {
-    let mut net = upgraded(3);
+    let mut net = settled(3);
     assert_eq!(recipients_of_read(&mut net, V1), [V2, V1]);
     net.cut.insert((V1, V2));
     assert_eq!(recipients_of_read(&mut net, V1), [V2, V2, V3, V1]);
@@ -116,7 +105,7 @@ fn a_silent_follower_delays_only_one_read_and_is_asked_again_later() {
 
 #[test]
 fn the_request_of_a_follower_confirms_no_other_read() {
-    let mut net = upgraded(3);
+    let mut net = settled(3);
     net.partition(&[V1], &[V2, V3]);
     let id = net.id(V2);
     let before = net.read(V1);

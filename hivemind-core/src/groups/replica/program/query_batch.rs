@@ -128,7 +128,7 @@ fn answer<D: ReplicatedData>(
     )?;
     let answer = match codec::decode::<D::Query, MAX_QUERY_BYTES>(&item.query.body) {
         Ok(mut query) => data.answer(&mut query, false, &access),
-        Err(_) => data.answer_later(&item.query.body, &access),
+        Err(_) => None,
     };
     answer.map(Bytes::from)
 }

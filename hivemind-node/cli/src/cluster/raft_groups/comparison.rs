@@ -93,8 +93,10 @@ pub(crate) async fn disputed_groups(
     client: &ApiClient,
     region: Option<&RegionName>,
 ) -> Result<Vec<String>, CliError> {
-    let mut body = CompareBody::default();
-    body.region = region.map(ToString::to_string);
+    let body = CompareBody {
+        region: region.map(ToString::to_string),
+        ..Default::default()
+    };
     Ok(Comparisons::fetch(client, &body).await?.disputed())
 }
 
@@ -125,9 +127,11 @@ pub(crate) async fn verify(
     args: &VerifyArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let mut body = CompareBody::default();
-    body.region = (!args.control_plane).then(|| args.name.to_string());
-    body.trust = args.trust.as_ref().map(ToString::to_string);
+    let mut body = CompareBody {
+        region: (!args.control_plane).then(|| args.name.to_string()),
+        trust: args.trust.as_ref().map(ToString::to_string),
+        ..Default::default()
+    };
     let known = Comparisons::fetch(client, &body).await?;
     let group = Compared::new(body.region.as_deref(), &known.state_machines);
     if let Some(host) = &body.trust {
@@ -379,11 +383,12 @@ mod tests {
     use super::*;
 
     fn report_of(result: ComparisonResult, agreeing: &str, differing: &str) -> ComparisonReport {
-        let mut report = ComparisonReport::default();
-        report.result = result;
-        report.agreeing = agreeing.split_whitespace().map(str::to_owned).collect();
-        report.differing = differing.split_whitespace().map(str::to_owned).collect();
-        report
+        ComparisonReport {
+            result,
+            agreeing: agreeing.split_whitespace().map(str::to_owned).collect(),
+            differing: differing.split_whitespace().map(str::to_owned).collect(),
+            ..Default::default()
+        }
     }
 
     #[test]
@@ -400,10 +405,14 @@ mod tests {
 
     #[test]
     fn a_choice_is_repeated_only_while_the_same_copies_differ() {
-        let mut body = CompareBody::default();
-        body.trust = Some("eu1".to_owned());
-        let mut before = CopyComparison::default();
-        before.last = Some(report_of(Undecided, "", "eu1 eu2"));
+        let body = CompareBody {
+            trust: Some("eu1".to_owned()),
+            ..Default::default()
+        };
+        let before = CopyComparison {
+            last: Some(report_of(Undecided, "", "eu1 eu2")),
+            ..Default::default()
+        };
         assert!(has_missed_choice(
             &report_of(Undecided, "", "eu1 eu2"),
             &body,
@@ -424,8 +433,10 @@ mod tests {
     #[test]
     fn a_group_is_disputed_until_a_copy_is_chosen() {
         let is_disputed = |last: &ComparisonReport, rewritten: Option<&str>| {
-            let mut group = CopyComparison::default();
-            group.last = Some(last.clone());
+            let mut group = CopyComparison {
+                last: Some(last.clone()),
+                ..Default::default()
+            };
             group.rewritten.extend(rewritten.map(str::to_owned));
             !Comparisons {
                 comparisons: vec![group],
@@ -446,9 +457,11 @@ mod tests {
     #[test]
     fn only_equal_copies_or_an_obeyed_choice_are_a_success() {
         let status = |result, trusted: Option<&str>| {
-            let mut report = ComparisonReport::default();
-            report.result = result;
-            report.agreeing = vec!["eu1".to_owned()];
+            let report = ComparisonReport {
+                result,
+                agreeing: vec!["eu1".to_owned()],
+                ..Default::default()
+            };
             outcome(&report, trusted.map(str::to_owned).as_ref())
                 .err()
                 .map_or(0, |error| error.exit_status())

@@ -93,7 +93,9 @@ async fn prefer(
     region: &RegionName,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let body = SiteBody::new(site.map(ToString::to_string));
+    let body = SiteBody {
+        site: site.map(ToString::to_string),
+    };
     let result: SiteResult = client
         .post(&format!("/api/v1/regions/{region}/leader/site"), &body)
         .await?;

@@ -202,9 +202,10 @@ impl<'a> Reader<'a> {
     }
 
     async fn extend(&self) -> Result<(), CliError> {
-        let mut body = ExtendBody::default();
-        body.revisions = self.held.borrow().iter().copied().collect();
-        body.reader = Some(self.id.clone());
+        let body = ExtendBody {
+            revisions: self.held.borrow().iter().copied().collect(),
+            reader: Some(self.id.clone()),
+        };
         if body.revisions.is_empty() {
             Ok(())
         } else {

@@ -609,14 +609,15 @@ fn registry_host(
     };
     let mut by_age: Vec<&EntryInstances> = entries.iter().map(|resolved| &resolved.entry).collect();
     by_age.sort_by_cached_key(|entry| (!has_stayed(entry), entry.revision));
-    let mut registered = RegistryHost::default();
-    registered.is_disputed =
-        dispute_among(entries).is_some() && !by_age.iter().copied().any(has_stayed);
-    registered.outside_node = OutsideNode::of_copies(
-        by_age
-            .iter()
-            .filter_map(|entry| entry.outside_node.as_ref()),
-    );
+    let mut registered = RegistryHost {
+        is_disputed: dispute_among(entries).is_some() && !by_age.iter().copied().any(has_stayed),
+        outside_node: OutsideNode::of_copies(
+            by_age
+                .iter()
+                .filter_map(|entry| entry.outside_node.as_ref()),
+        ),
+        ..Default::default()
+    };
     let mut address = by_age
         .first()
         .and_then(|oldest| address_of_outside_node(oldest, view));

@@ -20,7 +20,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::run::RunId;
-use hivemind_types::wire::codec::drain_owner::DrainOwner;
+use hivemind_types::DrainOwner;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;

@@ -17,7 +17,6 @@ const ATTEMPTS: u32 = 12;
 /// The executor's end, for one turn.
 pub(in crate::runs) struct DaemonLink {
     last: RolloutRequest,
-    scope: Scope,
     reboots: bool,
     requests: mpsc::Sender<FromExecutor>,
     replies: mpsc::Receiver<RolloutReply>,
@@ -38,9 +37,8 @@ impl DaemonLink {
                 run,
                 service: rollout.service.clone(),
                 action: Action::Read,
-                scope: None,
+                scope: Scope::default(),
             },
-            scope: Scope::default(),
             reboots: rollout.reboots,
             requests,
             replies,
@@ -49,11 +47,11 @@ impl DaemonLink {
 
     /// What the next requests are about.
     pub(super) fn scope(&self) -> &Scope {
-        &self.scope
+        &self.last.scope
     }
 
     pub(super) fn set_scope(&mut self, scope: Scope) {
-        self.scope = scope;
+        self.last.scope = scope;
     }
 
     /// The daemon carries out the actions in order, also if this future is dropped. The error is
@@ -65,7 +63,7 @@ impl DaemonLink {
             // A full queue is like a lost request.
             let _ = self.requests.try_send(FromExecutor::Turn {
                 request: self.last.clone(),
-                scope: self.scope.clone(),
+                scope: self.last.scope.clone(),
                 reboots: self.reboots,
             });
             while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {

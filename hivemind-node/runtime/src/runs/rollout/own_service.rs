@@ -19,7 +19,7 @@ use super::other_turns::{change_turn, progress, refuse_if_replaced};
 use super::readers::Readers;
 use super::releases::Releases;
 use crate::NodeHandle;
-use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, Scope, ServiceState};
+use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, ServiceState};
 
 /// The number of surveys that go on at once.
 const MAX_SURVEYS: usize = 32;
@@ -92,16 +92,15 @@ impl Responder {
         let node = &self.node;
         let run = request.run;
         let service = &request.service;
-        let scope = request.scope.clone().unwrap_or_default();
         let step = Selection {
             node,
             service,
-            others: &scope.others,
+            others: &request.scope.others,
         };
         let read = ChangeRequest::default();
         match request.action {
             Action::Survey | Action::Guard => return self.survey(step, request).await,
-            Action::Resume => return self.resume(step, request, &scope).await,
+            Action::Resume => return self.resume(step, request).await,
             Action::Pause | Action::Continue => return change_pause(node, request).await,
             Action::DrainFaulty => {
                 return Ok(ServiceState {
@@ -146,10 +145,8 @@ impl Responder {
             count_connections(&services.entries)
         );
         state.connections = connections;
-        // An executor of 0.1.4 has no guard. This is the last step before the command, so the
-        // region and the release come last.
-        let is_released_guard = request.scope.is_none() && state.has_rollout_drain;
-        if request.action == Action::Guard || is_released_guard {
+        // This is the last step before the command, so the region and the release come last.
+        if request.action == Action::Guard {
             let (replacement, progress) = tokio::join!(
                 refuse_if_replaced(&self.node, run, step.service),
                 progress(&self.node, run)
@@ -167,7 +164,6 @@ impl Responder {
         &self,
         step: Selection<'_>,
         request: &RolloutRequest,
-        scope: &Scope,
     ) -> Result<ServiceState, String> {
         let run = request.run;
         let is_drained = step.read().await?.rollout_drains.contains(step.service);
@@ -175,15 +171,12 @@ impl Responder {
         if !is_held {
             // This includes the instances that earlier steps have held.
             let changed = Selection {
-                others: &scope.pending,
+                others: &request.scope.pending,
                 ..step
             };
             changed.set_stage(RolloutStage::Ended).await?;
-            // An executor of 0.1.4 also resumes to undo its drain.
-            if request.scope.is_some() {
-                self.releases
-                    .begin(step.service, run, scope.pending.clone());
-            }
+            self.releases
+                .begin(step.service, run, request.scope.pending.clone());
         }
         let mut state = step.state(&step.read().await?);
         state.has_rollout_drain = is_held;

@@ -29,13 +29,14 @@ async fn confirm(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let date = request.app.handle.wall_time();
     let region = RegionAccess::new(request);
-    let mut confirmed = ConfirmedDate::default();
-    confirmed.changed = region
-        .propose(requests::ConfirmDate {
-            known: KnownDate::certain(date),
-        })
-        .await?;
-    confirmed.region = request.options.region.to_string();
-    confirmed.date = rfc3339(date);
+    let confirmed = ConfirmedDate {
+        changed: region
+            .propose(requests::ConfirmDate {
+                known: KnownDate::certain(date),
+            })
+            .await?,
+        region: request.options.region.to_string(),
+        date: rfc3339(date),
+    };
     request.respond(&view, &confirmed)
 }

@@ -37,7 +37,12 @@ async fn show(request: &RequestContext) -> Result<Response, ApiError> {
             stream: stream_name(request)?,
         })
         .await?;
-    request.respond(&view, &LogProtection::new(is_protected))
+    request.respond(
+        &view,
+        &LogProtection {
+            protected: is_protected,
+        },
+    )
 }
 
 async fn set(request: &RequestContext) -> Result<Response, ApiError> {

@@ -43,8 +43,10 @@ async fn purge(request: &RequestContext, query: &TableQuery) -> Result<Response,
         author: Arc::clone(region.client.author()),
     };
     let until = Instant::now() + WORK_TIME;
-    let mut purged = PurgedKey::default();
-    purged.more = true;
+    let mut purged = PurgedKey {
+        more: true,
+        ..Default::default()
+    };
     while purged.more && Instant::now() < until {
         match region.propose(command.clone()).await {
             Ok(Some(removed)) => purged.count += u64::from(removed.count),

@@ -206,7 +206,12 @@ async fn queues(request: &RequestContext, query: &QueuesQuery) -> Result<Respons
         // The host may have been evicted.
         host => report.host.as_str() == host,
     });
-    request.respond(&view, &HostQueues::new(listed.map(to_json).collect()))
+    request.respond(
+        &view,
+        &HostQueues {
+            queues: listed.map(to_json).collect(),
+        },
+    )
 }
 
 route_query! {
@@ -227,7 +232,12 @@ async fn own_queue(request: &RequestContext, query: &QueueQuery) -> Result<Respo
         .filter(|next| !events.is_empty() && *next < length.set_aside);
     request.respond(
         &view,
-        &OwnQueue::new(length.waiting, length.set_aside, events, next),
+        &OwnQueue {
+            waiting: length.waiting,
+            set_aside: length.set_aside,
+            events,
+            next,
+        },
     )
 }
 
@@ -264,7 +274,7 @@ async fn queue(request: &RequestContext, events: Vec<NewRecord>) -> Result<Respo
         None => client.queue(&stream, events).await,
     };
     queued.map_err(api_error)?;
-    request.respond(&view, &EventCount::new(count))
+    request.respond(&view, &EventCount { count })
 }
 
 async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
@@ -305,7 +315,7 @@ async fn dispose(
             "no such event is set aside on this host; `hivemind queue show` lists them",
         ));
     }
-    request.respond(&view, &EventCount::new(count))
+    request.respond(&view, &EventCount { count })
 }
 
 /// Without a credential, only the Unix socket reaches these routes.

@@ -72,9 +72,10 @@ async fn lost_streams(region: &RegionAccess<'_>) -> Result<Vec<StreamLoss>, ApiE
 
 async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let mut losses = Losses::default();
-    losses.cluster_id = view.cluster_state.cluster().to_string();
-    losses.streams = lost_streams(&region_of(request)).await?;
+    let losses = Losses {
+        cluster_id: view.cluster_state.cluster().to_string(),
+        streams: lost_streams(&region_of(request)).await?,
+    };
     request.respond(&view, &losses)
 }
 
@@ -93,7 +94,12 @@ async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
         entries,
     };
     let restored = region_of(request).propose(command).await?;
-    request.respond(&view, &Salvaged::new(restored.count.into()))
+    request.respond(
+        &view,
+        &Salvaged {
+            count: restored.count.into(),
+        },
+    )
 }
 
 async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
@@ -117,5 +123,10 @@ async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
         })
         .await?;
     tracing::warn!(stream = loss.stream, revisions = %loss.revision_set(), "gave up lost records over HTTP");
-    request.respond(&view, &Salvaged::new(loss.records))
+    request.respond(
+        &view,
+        &Salvaged {
+            count: loss.records,
+        },
+    )
 }

@@ -289,7 +289,7 @@ async fn versions(request: &RequestContext) -> Result<Response, ApiError> {
             stream: stream_name(request)?,
         })
         .await?;
-    request.respond(&view, &KeptVersions::new(versions))
+    request.respond(&view, &KeptVersions { versions })
 }
 
 async fn rate(request: &RequestContext) -> Result<Response, ApiError> {

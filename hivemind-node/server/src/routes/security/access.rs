@@ -89,12 +89,13 @@ pub(crate) fn record_request(request: &RequestContext, operation: &Operation) {
                 .to_owned()
         })
     };
-    let mut recorded = AdminRequest::default();
-    recorded.line = in_words(operation, &request.path_parameters);
-    recorded.author = RegionAccess::new(request).client.author().to_string();
-    recorded.host = named("/members/").or_else(|| named("/voters/"));
-    recorded.service = named("/services/");
-    recorded.is_drain = operation.path.ends_with("/drain") || operation.path.ends_with("/resume");
+    let recorded = AdminRequest {
+        line: in_words(operation, &request.path_parameters),
+        author: RegionAccess::new(request).client.author().to_string(),
+        host: named("/members/").or_else(|| named("/voters/")),
+        service: named("/services/"),
+        is_drain: operation.path.ends_with("/drain") || operation.path.ends_with("/resume"),
+    };
     request
         .app
         .history

@@ -10,11 +10,11 @@ use hivemind_api::model::{
     NewCredential, RevokeResult, Right, RotationBody,
 };
 use hivemind_core::cluster_state::KnownCredential;
+use hivemind_core::feature_hold::held_feature;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{self, CredentialId, Label};
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature_hold::held_feature;
 use hivemind_core::wire::grants::Grants;
 use hivemind_runtime::{CredentialSecret, issue_credential_by};
 use tokio::time::timeout_at;
@@ -118,7 +118,10 @@ fn detail_json(
 ) -> CredentialDetail {
     let now = request.app.handle.wall_time();
     let uses = &request.app.credential_uses;
-    let use_json = |last: Use| CredentialUse::new(last.time.0, last.host.to_string());
+    let use_json = |last: Use| CredentialUse {
+        time_ms: last.time.0,
+        host: last.host.to_string(),
+    };
     let mut detail = CredentialDetail::from(credential_json(known.id, known.credential));
     detail.monitoring = known.terms.is_for_monitoring;
     detail.grants_off = !detail.monitoring && !view.cluster_state.are_grants_on();
@@ -139,10 +142,10 @@ fn detail_json(
         .iter()
         .filter(|former| former.is_valid(now) && !known.has_expired(now))
     {
-        detail.former_secrets.push(FormerSecretEnd::new(
-            former.overlap.end.0,
-            uses.of_secret(former.hash).map(use_json),
-        ));
+        detail.former_secrets.push(FormerSecretEnd {
+            expires_ms: former.overlap.end.0,
+            last_use: uses.of_secret(former.hash).map(use_json),
+        });
     }
     detail
 }

@@ -43,11 +43,11 @@ async fn routes(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 fn listed(verdict: RouteVerdict) -> ProxyRoute {
-    let mut route = ProxyRoute::default();
-    route.host = verdict.host.to_string();
-    route.server_name = verdict.server_name;
-    route.path = verdict.path;
-    route.service = verdict.service;
-    route.left_out = verdict.left_out;
-    route
+    ProxyRoute {
+        host: verdict.host.to_string(),
+        server_name: verdict.server_name,
+        path: verdict.path,
+        service: verdict.service,
+        left_out: verdict.left_out,
+    }
 }

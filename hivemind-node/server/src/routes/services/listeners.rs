@@ -75,8 +75,10 @@ async fn listeners(request: &RequestContext) -> Result<Response, ApiError> {
 
 fn own_listeners(app: &AppState, own: &MemberInfo, view: &View) -> HostListeners {
     let node = &app.handle;
-    let mut listeners = HostListeners::default();
-    listeners.host = own.name.to_string();
+    let mut listeners = HostListeners {
+        host: own.name.to_string(),
+        ..Default::default()
+    };
     if let Some(server) = node.role_handle::<DnsHandle>() {
         listeners.dns.clone_from(&server.addresses);
         let datacenters = Datacenters::of(view);

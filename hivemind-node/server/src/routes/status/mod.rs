@@ -55,8 +55,10 @@ async fn status(request: &RequestContext) -> Result<Response, ApiError> {
     };
     let site = member.and_then(|member| member.site());
     // Only the role `host` publishes the labels, but each node knows its own.
-    let mut own = hivemind_sections::catalog::HostServices::default();
-    own.labels = app.handle.labels();
+    let own = hivemind_sections::catalog::HostServices {
+        labels: app.handle.labels(),
+        ..Default::default()
+    };
     let body = Status {
         version: VERSION.to_owned(),
         name: machine.name.to_string(),

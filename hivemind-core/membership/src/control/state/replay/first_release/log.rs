@@ -29,7 +29,6 @@ const EMPTY: u8 = 0;
 
 /// Why a log is not one of version 96024b3.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
 pub enum ConversionError {
     /// The hard state is not valid protobuf, or commits entries that are missing.
     #[error("the Raft hard state is invalid")]

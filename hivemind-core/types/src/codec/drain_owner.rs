@@ -7,12 +7,12 @@ use crate::wire::run::RunId;
 const ROLLOUT_PREFIX: &str = "rollout ";
 const REBOOT_PREFIX: &str = "reboot by run ";
 
-/// Who has drained an instance, or its host.
+/// The origin of the drain of an instance, or of its host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DrainOwner {
     /// A rollout or a reboot. The drain ends with it.
     Run(RunId),
-    /// An operator.
+    /// An operator has asked for it, and must end it.
     Operator,
 }
 

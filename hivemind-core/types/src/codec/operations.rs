@@ -17,10 +17,11 @@ use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::command::Refusal;
 use crate::wire::control_operation::ControlOperation;
 
+use crate::codec::feature_hold;
 use crate::wire::region::RegionName;
 use crate::wire::site::SiteName;
 use crate::wire::timing::{Reboot, Timing};
-use crate::wire::{codec, feature, feature_hold};
+use crate::wire::{codec, feature};
 
 /// Marks an [`Extension`]. A certificate in DER begins with another byte.
 const MARKER: &[u8] = b"later command";

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::wire::refusal::Refusal;
+use crate::wire::command::Refusal;
 use crate::wire::site::SiteName;
 
 const SITE_IS_FIXED: &str = "this host is admitted only for the site ";
