@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
 
 use hivemind_core::ids::NodeName;
+use parking_lot::Mutex;
 use tempfile::TempDir;
 use thiserror::Error;
 
@@ -87,7 +87,7 @@ impl ExampleProxy {
 
     /// Starts and ends web servers after a change of the host files.
     pub fn update(&self, change: &FolderUpdate) {
-        let mut servers = self.servers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut servers = self.servers.lock();
         servers.retain(|(host, _), _| !change.removed.contains(host));
         for host in &change.changed {
             let addresses = service_addresses(host);

@@ -5,10 +5,11 @@ use std::borrow::Borrow;
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
@@ -91,13 +92,13 @@ impl Page {
 
     /// Switches to another release. The release `broken` fails all requests.
     pub(crate) fn deploy(&self, release: &str) {
-        *self.release.lock().unwrap_or_else(PoisonError::into_inner) = Some(release.to_owned());
+        *self.release.lock() = Some(release.to_owned());
         self.is_failing
             .store(release == "broken", Ordering::Relaxed);
     }
 
     fn body(&self) -> String {
-        match &*self.release.lock().unwrap_or_else(PoisonError::into_inner) {
+        match &*self.release.lock() {
             Some(release) => format!("{}Release {release}\n", self.greeting),
             None => self.greeting.clone(),
         }

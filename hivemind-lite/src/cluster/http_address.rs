@@ -3,12 +3,13 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::sync::{OnceLock, Weak};
 
 use hivemind_api::Anonymous;
 use hivemind_runtime::NodeHandle;
 use hivemind_server::{HttpBindError, HttpListener, HttpServer, HttpSettings, LiteNodes};
 use hivemind_services::web_hooks::WebHookDeliveries;
+use parking_lot::Mutex;
 
 use super::supervisor_messages::SupervisorError;
 
@@ -58,10 +59,6 @@ impl HttpAddress {
         &self.settings
     }
 
-    fn lock(&self) -> MutexGuard<'_, EndpointState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Starts to serve the API of a node, also at a Unix socket if there is one.
     pub(super) fn open(
         &self,
@@ -71,7 +68,7 @@ impl HttpAddress {
         data_dir: &Path,
         is_demo: bool,
     ) -> Result<(), SupervisorError> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let listener = match std::mem::replace(&mut *state, EndpointState::Closed) {
             EndpointState::Bound(listener) => *listener,
             EndpointState::Closed => HttpListener::bind(self.settings.clone())?,
@@ -93,7 +90,7 @@ impl HttpAddress {
 
     /// Stops the server and releases the address.
     pub(super) async fn close(&self) {
-        let state = std::mem::replace(&mut *self.lock(), EndpointState::Closed);
+        let state = std::mem::replace(&mut *self.state.lock(), EndpointState::Closed);
         if let EndpointState::Serving(server) = state {
             server.stop().await;
         }

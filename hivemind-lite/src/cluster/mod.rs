@@ -19,11 +19,12 @@ mod supervisor_messages;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::site::SiteName;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 pub use actions::ActionError;
@@ -57,19 +58,12 @@ pub struct Cluster {
 
 impl Cluster {
     fn supervisor(&self, name: &NodeName) -> Option<SupervisorHandle> {
-        self.supervisors
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(name)
-            .cloned()
+        self.supervisors.lock().get(name).cloned()
     }
 
     /// All supervisors: voters, then DNS servers, then hosts, each sorted by number or name.
     fn supervisors(&self) -> Vec<SupervisorHandle> {
-        let supervisors = self
-            .supervisors
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let supervisors = self.supervisors.lock();
         let mut supervisors: Vec<SupervisorHandle> = supervisors.values().cloned().collect();
         // Shorter names come first, so that voter10 follows voter9.
         supervisors.sort_by_cached_key(|supervisor| {
@@ -87,16 +81,12 @@ impl Cluster {
     fn add(&self, supervisor: SupervisorHandle) {
         self.supervisors
             .lock()
-            .unwrap_or_else(PoisonError::into_inner)
             .insert(supervisor.definition.name.clone(), supervisor);
     }
 
     /// The supervisor of a host. Creates it if the host is new.
     fn host(&self, name: &NodeName) -> SupervisorHandle {
-        let mut supervisors = self
-            .supervisors
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut supervisors = self.supervisors.lock();
         let create = || {
             let definition = NodeDefinition {
                 name: name.clone(),
@@ -120,11 +110,7 @@ impl Cluster {
         // The corrected content of a file replaces what the host published before. If the file was
         // removed, so is the host.
         for file in &change.corrected {
-            let host = self
-                .hosts_with_invalid_files
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .remove(file);
+            let host = self.hosts_with_invalid_files.lock().remove(file);
             change
                 .removed
                 .extend(host.filter(|name| change.changed.iter().all(|host| host.name != *name)));
@@ -188,11 +174,7 @@ impl Cluster {
 
     fn has_active_host(&self, file: &Path) -> bool {
         // A new file may have the name of another file's host.
-        let is_kept = self
-            .hosts_with_invalid_files
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .contains_key(file);
+        let is_kept = self.hosts_with_invalid_files.lock().contains_key(file);
         let name = host_name(file)
             .filter(|name| is_kept || file.file_stem().is_some_and(|stem| stem == name.as_str()));
         let supervisor = name.and_then(|name| self.supervisor(&name));
@@ -217,7 +199,6 @@ impl Cluster {
             }
             self.hosts_with_invalid_files
                 .lock()
-                .unwrap_or_else(PoisonError::into_inner)
                 .insert(file.clone(), name.clone());
             if let Err(error) = self
                 .host(&name)

@@ -1,11 +1,12 @@
 //! Collects the last events of the event log from all nodes of the process.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hivemind_core::ids::{Index, NodeId, NodeName, Position};
 use hivemind_core::wire::event::Event;
 use hivemind_runtime::AppliedEvent;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use crate::display::RecentEvents;
@@ -31,10 +32,7 @@ struct Collected {
 
 impl EventCollector {
     pub(super) fn add(&self, applied: AppliedEvent) {
-        let mut collected = self
-            .collected
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut collected = self.collected.lock();
         if let Event::Joined { member, .. } = &*applied.event {
             collected.names.insert(member.node, member.name.clone());
             if collected.names.len() > MAX_NAMES {
@@ -51,10 +49,7 @@ impl EventCollector {
     }
 
     pub(super) fn read(&self) -> RecentEvents {
-        let collected = self
-            .collected
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let collected = self.collected.lock();
         let events = collected
             .events
             .values()

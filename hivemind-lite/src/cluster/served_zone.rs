@@ -1,9 +1,10 @@
 //! The DNS server of a node, and a report of the zone that it uses, so that the start can wait for
 //! complete answers.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_core::role::{Apply, RoleContext};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use crate::roles::{DnsServer, Zone, ZoneApplier};
@@ -15,7 +16,7 @@ pub(super) struct SharedDnsServer(pub(super) Arc<Mutex<Option<DnsServer>>>);
 
 impl SharedDnsServer {
     pub(super) fn lock(&self) -> MutexGuard<'_, Option<DnsServer>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Stops the server and releases its address.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_core::ids::NodeName;
 use hivemind_core::settings::Settings;
@@ -12,6 +12,7 @@ use hivemind_core::wire::site::Location;
 use hivemind_pki::CertificateAuthority;
 use hivemind_runtime::runs::Commands;
 use hivemind_transport::HandshakeLimit;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
 use super::http_address::HttpAddress;
@@ -105,7 +106,7 @@ impl SharedResources {
     }
 
     pub(super) fn network(&self) -> MutexGuard<'_, Network> {
-        self.network.lock().unwrap_or_else(PoisonError::into_inner)
+        self.network.lock()
     }
 
     pub(super) fn location_of(&self, node: &NodeDefinition) -> Option<Location> {
@@ -122,25 +123,17 @@ impl SharedResources {
     pub(super) fn set_address(&self, name: &NodeName, node_type: NodeType, address: SocketAddr) {
         self.addresses
             .lock()
-            .unwrap_or_else(PoisonError::into_inner)
             .insert(name.clone(), (node_type, address));
     }
 
     /// The current or last address of a node.
     pub(super) fn address_of(&self, name: &NodeName) -> Option<SocketAddr> {
-        self.addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get(name)
-            .map(|(_, address)| *address)
+        self.addresses.lock().get(name).map(|(_, address)| *address)
     }
 
     /// The addresses at which `name` can join the cluster: those of all other voters.
     pub(super) fn seeds(&self, name: &NodeName) -> Vec<SocketAddr> {
-        let addresses = self
-            .addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let addresses = self.addresses.lock();
         let voters = addresses
             .iter()
             .filter(|(other, (node_type, _))| *node_type == NodeType::Voter && *other != name);
@@ -150,11 +143,7 @@ impl SharedResources {
     /// Saves the addresses of all nodes. They only make the next start faster, so an error is not
     /// fatal.
     pub(super) fn save_addresses(&self) {
-        let addresses = self
-            .addresses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone();
+        let addresses = self.addresses.lock().clone();
         let addresses = addresses
             .into_iter()
             .map(|(name, (_, address))| (name, address))

@@ -1,13 +1,14 @@
 //! Prepares the resources of a cluster and starts its nodes.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use hivemind_core::ids::ClusterId;
 use hivemind_core::settings::{Settings, odd_voters};
+use hivemind_pki::random_bytes;
 use hivemind_pki::{CaError, CertificateAuthority};
 use hivemind_server::HttpBindError;
-use ring::rand::{SecureRandom as _, SystemRandom};
+use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::task::JoinSet;
 
@@ -31,9 +32,6 @@ pub enum PrepareError {
     /// The certificate authority cannot be created.
     #[error(transparent)]
     CertificateAuthority(#[from] CaError),
-    /// The operating system provides no random numbers.
-    #[error("the operating system provides no random numbers, which a new cluster needs")]
-    NoRandomness,
     /// A DNS address cannot be bound.
     #[error("--dns-listen: {0}")]
     Dns(#[from] DnsBindError),
@@ -198,18 +196,10 @@ fn load_or_create_ca(
     let ca = match loaded {
         Some(ca) => ca,
         None => {
-            let new = CertificateAuthority::new(ClusterId(random_number()?))?;
+            let new = CertificateAuthority::new(ClusterId(u64::from_be_bytes(random_bytes())))?;
             new.save(&ca_folder).map_err(DataFolderError::from)?;
             new
         }
     };
     Ok((ca, true))
-}
-
-fn random_number() -> Result<u64, PrepareError> {
-    let mut bytes = [0; 8];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| PrepareError::NoRandomness)?;
-    Ok(u64::from_be_bytes(bytes))
 }

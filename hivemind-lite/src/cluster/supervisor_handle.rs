@@ -1,8 +1,9 @@
 //! Handles to supervisors: they send requests, and read the state of the node.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::served_zone::{ServedZone, SharedDnsServer};

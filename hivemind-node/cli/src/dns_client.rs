@@ -68,9 +68,7 @@ impl DnsClient {
         query.push((Name::vec_from_str(name)?, rtype))?;
         match &mut self.transport {
             Transport::Udp(server) => {
-                query
-                    .header_mut()
-                    .set_id(random_id().unwrap_or_default() as u16);
+                query.header_mut().set_id(random_id() as u16);
                 query.header_mut().set_rd(true);
                 exchange_udp(*server, &query.into_message(), self.timeout).await
             }

@@ -1,11 +1,10 @@
 //! A request with an `Idempotency-Key`, while its node works on it.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use bytes::Bytes;
 use hivemind_records::wire;
 use http::request::Parts;
 use http::{HeaderMap, header};
+use parking_lot::Mutex;
 use thiserror::Error;
 
 use crate::request::IDEMPOTENCY_KEY;
@@ -106,10 +105,6 @@ impl Retry {
         }))
     }
 
-    fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Identifies the request.
     pub fn key(&self) -> &RequestKey {
         &self.key
@@ -117,18 +112,18 @@ impl Retry {
 
     /// Saves a response together with the next command, because it cannot be found out afterwards.
     pub fn answer_ahead(&self, answer: Bytes) {
-        self.progress().answer = Some(answer);
+        self.progress.lock().answer = Some(answer);
     }
 
     /// Whether the last result came from an earlier attempt.
     pub fn was_repeated(&self) -> bool {
-        self.progress().was_repeated
+        self.progress.lock().was_repeated
     }
 
     /// An encoded command as the next step.
     pub fn wrap(&self, command: Bytes) -> Vec<u8> {
         let kind = wire::kind_of(&command);
-        let mut progress = self.progress();
+        let mut progress = self.progress.lock();
         if progress.step_of(kind).is_none() {
             progress.steps.push((kind, self.key.first_step(kind)));
         }
@@ -144,7 +139,7 @@ impl Retry {
     /// command itself.
     pub fn finish(&self, command: &[u8], result: Bytes) -> Bytes {
         let first = wire::first_result(&result).map(|first| result.slice_ref(first));
-        let mut progress = self.progress();
+        let mut progress = self.progress.lock();
         progress.was_repeated = first.is_some();
         let result = first.unwrap_or(result);
         if let Some(step) = progress.step_of(wire::kind_of(command)) {

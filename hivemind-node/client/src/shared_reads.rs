@@ -8,9 +8,10 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, Hash, RandomState};
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use hivemind_types::wire::codec;
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore};
 
@@ -131,7 +132,7 @@ struct Query<T> {
 
 impl<T> Query<T> {
     fn join(&self) -> Arc<Round<T>> {
-        let mut open_round = lock(&self.open_round);
+        let mut open_round = self.open_round.lock();
         let round = open_round.upgrade().unwrap_or_default();
         *open_round = Arc::downgrade(&round);
         round
@@ -202,9 +203,9 @@ impl<T> SharedReads<T> {
                 biased;
                 // Otherwise, a long queue would wait for one timeout after another.
                 () = query.queues.failed.notified() => None,
-                turn = query.turn(|| lock(&self.sizes).get(&hash).copied().unwrap_or(default_size)) => Some(turn),
+                turn = query.turn(|| self.sizes.lock().get(&hash).copied().unwrap_or(default_size)) => Some(turn),
             };
-            *lock(&query.open_round) = Weak::new();
+            *query.open_round.lock() = Weak::new();
             let turn = turn.ok_or(ClientError::Unavailable)?;
             // Boxed, because thousands of readers would keep the memory for its state while they
             // wait.
@@ -241,7 +242,7 @@ impl<T> SharedReads<T> {
     }
 
     fn note_size(&self, hash: u64, size: Size, default_size: Size) {
-        let mut sizes = lock(&self.sizes);
+        let mut sizes = self.sizes.lock();
         if sizes.len() >= MAX_KNOWN_SIZES {
             sizes.clear();
         }
@@ -253,10 +254,6 @@ impl<T> SharedReads<T> {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// The value that is in use for a key, or a new one. Unused entries are removed before the map
 /// grows.
 fn find_or_add<K: Eq + Hash, V>(
@@ -264,7 +261,7 @@ fn find_or_add<K: Eq + Hash, V>(
     key: K,
     create: impl FnOnce() -> V,
 ) -> Arc<V> {
-    let mut map = lock(map);
+    let mut map = map.lock();
     if let Some(value) = map.get(&key).and_then(Weak::upgrade) {
         return value;
     }

@@ -36,6 +36,7 @@ pub use certificate_request::{RequestError, certificate_request, verify_certific
 pub use cross_certificate::is_cross_certificate;
 pub use expected_node_verifier::{ExpectedNode, ExpectedNodeVerifier};
 pub use node_identity::NodeIdentity;
+pub use node_keys::random_bytes;
 pub use peer_verifier::{PeerVerifier, ServerCertificateCheck};
 pub use reloadable_peer_verifier::ReloadablePeerVerifier;
 pub use tls_verifier::TlsVerifier;

@@ -2,7 +2,7 @@
 
 use hivemind_types::ids::{Digest256, PublicKey};
 use hivemind_types::keys::{Keys, Signature};
-use ring::rand::SystemRandom;
+use ring::rand::{SecureRandom as _, SystemRandom};
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 use thiserror::Error;
 
@@ -27,6 +27,15 @@ pub enum KeyError {
     /// content.
     #[error("not an Ed25519 private key in PKCS#8")]
     Malformed,
+}
+
+/// Random bytes from the operating system, which are fit for secrets.
+pub fn random_bytes<const N: usize>() -> [u8; N] {
+    let mut bytes = [0; N];
+    SystemRandom::new()
+        .fill(&mut bytes)
+        .expect("Linux has random numbers");
+    bytes
 }
 
 /// A node's Ed25519 key pair (RFC 8032). Signs with its own key, and verifies signatures of any

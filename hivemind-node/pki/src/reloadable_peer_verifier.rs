@@ -1,8 +1,9 @@
 //! A peer verifier whose trusted CAs can be replaced while the node runs.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use hivemind_types::ids::PublicKey;
+use parking_lot::RwLock;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::{CertificateDer, UnixTime};
 
@@ -40,30 +41,23 @@ impl ReloadablePeerVerifier {
     ) -> Option<()> {
         let next =
             Arc::new(PeerVerifier::new(roots, self.algorithms)?.with_recovery_key(recovery_key));
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = next;
+        *self.current.write() = next;
         Some(())
     }
 
     /// Sets the period of this node's certificate, for [`Validity::time_for_peers`].
     pub fn set_own_validity(&self, validity: Option<Validity>) {
-        *self
-            .own_validity
-            .write()
-            .unwrap_or_else(PoisonError::into_inner) = validity;
+        *self.own_validity.write() = validity;
     }
 
     fn time_for_peers(&self, now: UnixTime) -> UnixTime {
         self.own_validity
             .read()
-            .unwrap_or_else(PoisonError::into_inner)
             .map_or(now, |own| own.time_for_peers(now))
     }
 
     fn now(&self) -> Arc<PeerVerifier> {
-        self.current
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.current.read().clone()
     }
 
     pub(super) fn check_client(

@@ -2,9 +2,9 @@
 //! its disk.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
@@ -97,14 +97,11 @@ struct SlowSyncs {
 impl Measurements {
     /// The free space a few seconds ago. `None` if the node has no data directory.
     pub fn disk(&self) -> Option<DiskSpace> {
-        *self.disk.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.disk.lock()
     }
 
     pub(crate) fn note_sync(&self, duration: Duration) {
-        let mut slow = self
-            .slow_syncs
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut slow = self.slow_syncs.lock();
         *slow = (duration >= SLOW_SYNC).then(|| SlowSyncs {
             count: slow.map_or(0, |slow| slow.count).saturating_add(1),
             last: Instant::now(),
@@ -113,14 +110,11 @@ impl Measurements {
 
     /// Whether each of the recent syncs has taken [`SLOW_SYNC`] or more.
     pub(crate) fn is_disk_slow(&self) -> bool {
-        let slow = self
-            .slow_syncs
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let slow = self.slow_syncs.lock();
         slow.is_some_and(|slow| slow.count >= SLOW_SYNCS && slow.last.elapsed() < SLOW_DISK_TTL)
     }
 
     pub(crate) fn set_disk(&self, space: DiskSpace) {
-        *self.disk.lock().unwrap_or_else(PoisonError::into_inner) = Some(space);
+        *self.disk.lock() = Some(space);
     }
 }

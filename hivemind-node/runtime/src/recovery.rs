@@ -11,10 +11,9 @@ use hivemind_core::machine::{InputAnswer, Machine, MachineInput, Phase, Recovery
 use hivemind_core::wire::certificate_authority::CertificateBytes;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::recovery::SignedRecovery;
-use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
-use ring::rand::{SecureRandom, SystemRandom};
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::random_bytes;
 use thiserror::Error;
-use tokio::sync::oneshot;
 
 use crate::NodeHandle;
 use crate::driver::Request;
@@ -45,15 +44,8 @@ pub struct RecoveryKey([u8; 32]);
 
 impl RecoveryKey {
     /// Generates a key.
-    ///
-    /// # Errors
-    /// [`KeyError::NoRandomness`].
-    pub fn generate() -> Result<Self, KeyError> {
-        let mut seed = [0; 32];
-        SystemRandom::new()
-            .fill(&mut seed)
-            .map_err(|_| KeyError::NoRandomness)?;
-        Ok(RecoveryKey(seed))
+    pub fn generate() -> Self {
+        RecoveryKey(random_bytes())
     }
 
     /// The key as text. Never log it.
@@ -219,15 +211,9 @@ impl NodeHandle {
         &self,
         statement: RecoveryStatement,
     ) -> Option<Result<(), RecoveryError>> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::Recover {
-                recovery: Box::new(statement.0),
-                response,
-            })
-            .await
-            .ok()?;
-        received.await.ok()
+        let recovery = Box::new(statement.0);
+        let request = |response| Request::Recover { recovery, response };
+        self.ask(request).await.ok()
     }
 }
 
@@ -246,7 +232,7 @@ mod tests {
 
     #[test]
     fn a_key_is_read_as_it_was_printed() {
-        let key = RecoveryKey::generate().unwrap();
+        let key = RecoveryKey::generate();
         assert_eq!(
             format!("hmc1-AAAA\n {}\n", key.line()).parse(),
             Ok(key.clone())

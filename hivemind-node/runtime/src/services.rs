@@ -1,10 +1,11 @@
 //! The role that passes the services of the whole cluster to a function of the application.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hivemind_core::role::{Apply, BoxError, InstalledRole, Role, RoleSpec};
 use hivemind_core::view::{View, ViewChanges};
 use hivemind_sections::{HostSection, Section, ServiceInstance, ServiceInstances, ServiceSection};
+use parking_lot::Mutex;
 use thiserror::Error;
 
 /// A role that calls a function with all [instances](ServiceInstance) that are served now, sorted
@@ -97,7 +98,7 @@ where
         let function = Arc::clone(&self.function);
         let call = move || {
             let instances = desired.served();
-            let mut function = function.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut function = function.lock();
             function(&instances).map_err(|error| FunctionError(error.into()))
         };
         match tokio::task::spawn_blocking(call).await {

@@ -10,10 +10,11 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_core::settings::RegionSettings;
 use hivemind_core::storage::DISK_RESERVE;
+use parking_lot::Mutex;
 
 /// The upper limits of the lowest floor, of the highest floor on a node without regions, and of the
 /// allowance. In bytes.
@@ -174,13 +175,9 @@ impl DiskBudget {
         })))
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The directory whose disk it measures.
     pub fn folder(&self) -> Option<std::path::PathBuf> {
-        match &self.state().disk {
+        match &self.0.lock().disk {
             Disk::Of(folder) => Some(folder.to_path_buf()),
             Disk::Unlimited | Disk::Simulated(_) => None,
         }
@@ -188,17 +185,17 @@ impl DiskBudget {
 
     /// Applies the setting `min_free_space`.
     pub fn set_min_free_bytes(&self, bytes: u64) {
-        self.state().floors.min_free_bytes = bytes;
+        self.0.lock().floors.min_free_bytes = bytes;
     }
 
     /// Only a node with a replica of a region needs space for keys.
     pub(super) fn set_has_regions(&self, has_regions: bool) {
-        self.state().floors.has_regions = has_regions;
+        self.0.lock().floors.has_regions = has_regions;
     }
 
     /// For tests: uses these numbers of bytes instead of the real ones.
     pub fn simulate(&self, size: u64, free: u64) {
-        self.state().disk = Disk::Simulated(Space {
+        self.0.lock().disk = Disk::Simulated(Space {
             size,
             free,
             usable: free,
@@ -207,7 +204,7 @@ impl DiskBudget {
 
     /// Measures the disk. `None` if that fails; the next write then finds the cause.
     pub fn space(&self) -> Option<Space> {
-        let disk = self.state().disk.clone();
+        let disk = self.0.lock().disk.clone();
         match disk {
             Disk::Unlimited => None,
             Disk::Of(folder) => Space::of(&folder).ok(),
@@ -221,7 +218,7 @@ impl DiskBudget {
 
     /// The free bytes below which the disk counts as full, and takes no new keys.
     pub fn floor_of_keys(&self, space: Space) -> u64 {
-        self.state().floors.of_keys(space)
+        self.0.lock().floors.of_keys(space)
     }
 
     /// A writer that has at most this many bytes counts as essential. So a small one goes on after
@@ -244,7 +241,7 @@ impl DiskBudget {
             bytes
                 <= space
                     .usable
-                    .saturating_sub(self.state().floors.lowest(space) / 2)
+                    .saturating_sub(self.0.lock().floors.lowest(space) / 2)
         })
     }
 
@@ -267,7 +264,7 @@ impl DiskBudget {
         } else {
             writer.rank()
         };
-        if bytes > self.state().floors.available(rank, space) {
+        if bytes > self.0.lock().floors.available(rank, space) {
             return Err(io::Error::new(
                 io::ErrorKind::StorageFull,
                 "the disk is almost full, and the daemon needs the rest of it",

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use hivemind_base::supervisor::catch_panic;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::wire::feature::FeatureName;
+use parking_lot::Mutex;
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 
 use super::acknowledgements::{extended_timeout, round_trip};
@@ -245,11 +246,7 @@ pub(super) fn start_connection(
         send,
         receive,
     } = established;
-    shared
-        .new_peers
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner)
-        .insert(peer, features);
+    shared.new_peers.lock().insert(peer, features);
     let (ordered, ordered_out) = queue(shared.settings.queue_bytes);
     let (bulk, bulk_out) = queue(shared.settings.queue_bytes);
     let connection = Arc::new(PeerConnection {
@@ -267,7 +264,7 @@ pub(super) fn start_connection(
         answers: Mutex::new(AnswerCheck::new()),
         gaps: Mutex::new(GapCheck::new()),
     });
-    let Some(added) = shared.connection_table().add(
+    let Some(added) = shared.connection_table.lock().add(
         &connection,
         &shared.peer_priorities,
         shared.settings.max_connections,
@@ -350,7 +347,7 @@ async fn run_connection(
         .counters
         .discarded(DiscardReason::Closed, ordered.len() + bulk.len());
     shared.ship_links.closed(&connection.quic);
-    let was_last = shared.connection_table().remove(&connection);
+    let was_last = shared.connection_table.lock().remove(&connection);
     if was_last {
         // Sending fails only if the inbox is closed, and then the event is not needed.
         let _ = shared

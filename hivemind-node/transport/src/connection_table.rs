@@ -3,8 +3,8 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use hivemind_base::supervisor::Backoff;
 use hivemind_core::frame::Channel;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::Destination;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -90,23 +91,17 @@ impl LastActivity {
 
 impl PeerConnection {
     pub(super) fn encode_datagram(&self, frame: &Bytes) -> Bytes {
-        self.compact_datagrams
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .encode(frame)
+        self.compact_datagrams.lock().encode(frame)
     }
 
     /// `None`: the datagram counts as lost.
     pub(super) fn decode_datagram(&self, datagram: Bytes) -> Option<Bytes> {
-        self.compact_datagrams
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .decode(&datagram)
+        self.compact_datagrams.lock().decode(&datagram)
     }
 
     /// Whether the peer does not respond. Call this before each frame is sent.
     pub(super) fn is_silent(&self) -> bool {
-        let mut answers = self.answers.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut answers = self.answers.lock();
         answers.is_silent(
             || self.quic.stats().udp_rx.datagrams,
             || round_trip(&self.quic),
@@ -116,7 +111,7 @@ impl PeerConnection {
     /// Whether the peer's stream data has been unreadable for `timeout` and some round trips. Call
     /// this before each frame is sent.
     pub(super) fn has_lasting_gap(&self, timeout: Duration) -> bool {
-        let mut gaps = self.gaps.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut gaps = self.gaps.lock();
         gaps.has_lasting_gap(
             || StreamCounts {
                 arrivals: self.quic.stats().frame_rx.stream,

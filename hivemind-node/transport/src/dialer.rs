@@ -57,11 +57,11 @@ pub(super) async fn dial(shared: Arc<Shared>, target: DialTarget, mut addresses:
         }
         tokio::time::sleep(delay).await;
     };
-    let discarded = shared.connection_table().finish_dial(&target);
+    let discarded = shared.connection_table.lock().finish_dial(&target);
     shared
         .counters
         .discarded(DiscardReason::Unreachable, discarded.len());
-    let is_lost = shared.connection_table().is_lost(&target);
+    let is_lost = shared.connection_table.lock().is_lost(&target);
     if let (true, DialTarget::Key(peer)) = (is_lost, target) {
         // Sending fails only if the inbox is closed, and then the events are not needed.
         let _ = shared
@@ -97,7 +97,7 @@ async fn try_addresses(
             _ => None,
         };
         // The peer may have connected in the meantime.
-        if !shared.connection_table().is_lost(target) {
+        if !shared.connection_table.lock().is_lost(target) {
             return DialRound::Connected;
         }
         let started = Instant::now();
@@ -137,7 +137,8 @@ async fn try_addresses(
                     && started.elapsed() >= shared.settings.handshake_timeout;
                 if !is_paced || addresses.len() > 1 {
                     shared
-                        .connection_table()
+                        .connection_table
+                        .lock()
                         .start_backoff(address, &shared.settings);
                 }
             }
@@ -154,7 +155,7 @@ fn first_answer_limit(shared: &Shared, address: SocketAddr) -> Duration {
     shared
         .settings
         .handshake_timeout
-        .saturating_add(shared.connection_table().round_trip_at(address) * 2)
+        .saturating_add(shared.connection_table.lock().round_trip_at(address) * 2)
 }
 
 /// Waits for the first response from an address.
@@ -183,7 +184,7 @@ async fn first_answer<T: Send + 'static>(
     // Not supervised: the next dial measures again.
     shared.tasks.spawn(async move {
         if let Ok(Ok(_)) = timeout_at(deadline, answer).await {
-            let mut table = waiting.connection_table();
+            let mut table = waiting.connection_table.lock();
             // A connection has a better measurement: the peer may only have paused.
             if !table.is_connected(&DialTarget::Address(address)) {
                 table.note_answer(address, started.elapsed());
@@ -215,7 +216,7 @@ async fn connect(
         )
         .await;
     }
-    if shared.connection_table().needs_path_probe(address) {
+    if shared.connection_table.lock().needs_path_probe(address) {
         probe_path(shared, address, None).await?;
     }
     shake_hands(shared, target, address).await
@@ -225,23 +226,24 @@ async fn connect_from_ship(
     shared: &Arc<Shared>,
     dial: UplinkDial,
 ) -> Result<EstablishedConnection, ConnectionRefusal> {
-    if !shared.uplink_pace().take_dial(dial) {
+    if !shared.uplink_pace.lock().take_dial(dial) {
         return Err(ConnectionRefusal::Handshake);
     }
     let started = Instant::now();
     let is_blind = shared
-        .uplink_pace()
+        .uplink_pace
+        .lock()
         .take_blind_handshake(dial, shared.started_at.elapsed());
     if !is_blind {
         probe_path(shared, dial.address, Some(dial))
             .await
-            .inspect_err(|_| shared.uplink_pace().on_silence(dial))?;
+            .inspect_err(|_| shared.uplink_pace.lock().on_silence(dial))?;
     }
-    let follows_silence = shared.uplink_pace().has_met_silence(PeerKind::Voter);
+    let follows_silence = shared.uplink_pace.lock().has_met_silence(PeerKind::Voter);
     // Only a voter ends the outage, so it goes first.
     if follows_silence
         && dial.kind == PeerKind::Minor
-        && shared.uplink_pace().has_met_silence(PeerKind::Minor)
+        && shared.uplink_pace.lock().has_met_silence(PeerKind::Minor)
     {
         tokio::time::sleep(shared.settings.handshake_timeout).await;
     }
@@ -253,13 +255,13 @@ async fn connect_from_ship(
     } else {
         None
     };
-    if shared.uplink_pace().is_superfluous(dial, started) {
+    if shared.uplink_pace.lock().is_superfluous(dial, started) {
         return Err(ConnectionRefusal::Handshake);
     }
     let result = shake_hands(shared, &dial.target, dial.address).await;
     match &result {
-        Ok(_) => shared.uplink_pace().on_connected(dial, is_blind),
-        Err(reason) => shared.uplink_pace().on_failed_handshake(dial, *reason),
+        Ok(_) => shared.uplink_pace.lock().on_connected(dial, is_blind),
+        Err(reason) => shared.uplink_pace.lock().on_failed_handshake(dial, *reason),
     }
     result
 }
@@ -276,7 +278,7 @@ async fn probe_path(
     let probe = async move {
         let may_probe = || {
             uplink_dial.is_none_or(|dial| {
-                Instant::now() < ends_at && probing.uplink_pace().take_probe(dial)
+                Instant::now() < ends_at && probing.uplink_pace.lock().take_probe(dial)
             })
         };
         wait_for_path(&probing.socket, address, may_probe).await;

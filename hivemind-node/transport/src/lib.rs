@@ -45,8 +45,8 @@ mod uplink_pace;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -55,8 +55,9 @@ use hivemind_core::frame::{Channel, STREAM_LIMIT};
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::{Destination, MachineInput};
 use hivemind_core::wire::feature::FeatureName;
+use hivemind_pki::random_bytes;
+use parking_lot::Mutex;
 use quinn::{Endpoint, SendDatagramError, VarInt};
-use ring::rand::{SecureRandom, SystemRandom};
 use thiserror::Error;
 use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{Semaphore, mpsc, watch};
@@ -107,9 +108,6 @@ pub enum BindError {
     /// The identity is not valid.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The operating system has no randomness.
-    #[error("the operating system has no randomness")]
-    NoRandomness,
 }
 
 /// A node's QUIC endpoint. Clones share it.
@@ -164,11 +162,7 @@ impl Transport {
         settings: TransportSettings,
     ) -> Result<(Self, Inbox), BindError> {
         let configs = tls::QuicConfigs::new(identity, &settings)?;
-        let mut instance = [0; 8];
-        SystemRandom::new()
-            .fill(&mut instance)
-            .map_err(|_| BindError::NoRandomness)?;
-        let instance = u64::from_be_bytes(instance);
+        let instance = u64::from_be_bytes(random_bytes());
         let open = || {
             let socket = udp_socket::open(listen)?;
             let address = socket.local_addr()?;
@@ -246,13 +240,7 @@ impl Transport {
     /// Returns a [`MachineInput::Connected`] for each peer that has connected since the last call.
     /// That covers all frames in the inbox.
     pub fn take_new_peers(&self) -> Vec<MachineInput> {
-        let peers = std::mem::take(
-            &mut *self
-                .shared
-                .new_peers
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner),
-        );
+        let peers = std::mem::take(&mut *self.shared.new_peers.lock());
         peers
             .into_iter()
             .map(|(peer, features)| MachineInput::Connected { peer, features })
@@ -273,7 +261,7 @@ impl Transport {
 
     /// The round trip to a peer. Without a connection to it, the shortest one to any peer, or zero.
     pub fn round_trip_to(&self, peer: &PublicKey) -> Duration {
-        self.shared.connection_table().round_trip_to(peer)
+        self.shared.connection_table.lock().round_trip_to(peer)
     }
 
     /// Returns the address on which the node listens, with the actual port.
@@ -293,7 +281,7 @@ impl Transport {
     /// [`IdentityError`]: the old certificate stays in use.
     pub fn replace_identity(&self, identity: &NodeIdentity) -> Result<(), IdentityError> {
         // The shore may accept this one.
-        *self.shared.uplink_pace() = UplinkPace::default();
+        *self.shared.uplink_pace.lock() = UplinkPace::default();
         self.shared.certificate_resolver.replace_identity(identity)
     }
 
@@ -317,11 +305,7 @@ impl Transport {
     /// Before the first call, the transport refuses such connections.
     pub fn accept_enrollments(&self, capacity: usize) -> mpsc::Receiver<quinn::Connection> {
         let (sender, receiver) = mpsc::channel(capacity);
-        let mut enrollments = self
-            .shared
-            .enrollments
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut enrollments = self.shared.enrollments.lock();
         if !matches!(*enrollments, Enrollments::Closed) {
             *enrollments = Enrollments::Enabled(sender);
         }
@@ -371,7 +355,7 @@ impl Transport {
 
     /// Returns the counters since the start.
     pub fn stats(&self) -> TransportStats {
-        let open = self.shared.connection_table().count();
+        let open = self.shared.connection_table.lock().count();
         self.shared.counters.stats(open)
     }
 
@@ -390,10 +374,11 @@ impl Transport {
         // A ship seldom asks its seeds. Its dials of a former key at the same address must not cost
         // it that chance.
         if to.key.is_none() && shared.ship_links.ship_towards(None).is_some() {
-            shared.connection_table().end_backoffs(&to.addresses);
+            shared.connection_table.lock().end_backoffs(&to.addresses);
         }
         let route = shared
-            .connection_table()
+            .connection_table
+            .lock()
             .route(to, channel, bytes, &shared.settings);
         let outcome = route.outcome();
         match route {
@@ -445,24 +430,8 @@ enum Enrollments {
 }
 
 impl Shared {
-    fn connection_table(&self) -> MutexGuard<'_, ConnectionTable> {
-        self.connection_table
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn uplink_pace(&self) -> MutexGuard<'_, UplinkPace> {
-        self.uplink_pace
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn forward_enrollment(&self, connection: quinn::Connection) -> Result<(), ConnectionRefusal> {
-        let result = match &*self
-            .enrollments
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-        {
+        let result = match &*self.enrollments.lock() {
             Enrollments::Enabled(server) => Some(server.try_send(connection.clone())),
             Enrollments::Disabled | Enrollments::Closed => None,
         };
@@ -476,11 +445,8 @@ impl Shared {
     }
 
     fn close_all(&self) {
-        *self
-            .enrollments
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Enrollments::Closed;
-        let waited = self.connection_table().close();
+        *self.enrollments.lock() = Enrollments::Closed;
+        let waited = self.connection_table.lock().close();
         self.counters.discarded(DiscardReason::Closed, waited);
         self.endpoint
             .close(VarInt::from_u32(CloseCode::Stopping as u32), b"");

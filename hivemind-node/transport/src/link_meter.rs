@@ -3,11 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_core::machine::MachineInput;
+use parking_lot::Mutex;
 use quinn::Connection;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
@@ -39,7 +39,7 @@ struct LinkReport {
 
 impl LinkReports {
     fn add(&self, peer: PublicKey, round_trip: Duration, has_progress: bool) {
-        let mut waiting = self.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiting = self.waiting.lock();
         if waiting.len() >= MAX_PEERS {
             waiting.pop_first();
         }
@@ -61,8 +61,7 @@ impl LinkReports {
     /// Waits for reports. Cancel safe.
     pub(super) async fn take(&self) -> Vec<MachineInput> {
         self.added.notified().await;
-        let waiting =
-            std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));
+        let waiting = std::mem::take(&mut *self.waiting.lock());
         let input = |(
             peer,
             LinkReport {
@@ -154,10 +153,7 @@ impl LinkMeter {
     }
 
     pub(super) fn on_frame(&self) {
-        let mut from = self
-            .frames_count_from
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut from = self.frames_count_from.lock();
         if from.take_if(|from| *from <= Instant::now()).is_some() {
             self.received.notify_one();
         }
@@ -228,10 +224,7 @@ impl LinkMeter {
     /// Returns when an idle connection needs its next measurement.
     async fn wait_for_traffic(&self) {
         // Probes, heartbeats and small requests cost no timer.
-        *self
-            .frames_count_from
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some(Instant::now() + INTERVAL);
+        *self.frames_count_from.lock() = Some(Instant::now() + INTERVAL);
         tokio::select! {
             () = self.begun.notified() => sleep(INTERVAL).await,
             () = self.received.notified() => {}

@@ -75,7 +75,7 @@ pub(super) async fn accept(shared: Arc<Shared>) {
             continue;
         }
         let address = canonical(incoming.remote_address());
-        let is_known = shared.connection_table().is_known_address(&address);
+        let is_known = shared.connection_table.lock().is_known_address(&address);
         match handshakes.acquire(address, is_known) {
             // Not supervised: one handshake, which the peer retries.
             Some(slot) => shared.tasks.spawn(handle_incoming(
@@ -141,7 +141,7 @@ async fn complete_handshake(
         .max_connections
         .saturating_sub(other_arrivals);
     if let Some(peer) = peer_public_key(&connection)
-        && !shared.connection_table().has_capacity_for(
+        && !shared.connection_table.lock().has_capacity_for(
             &peer,
             &shared.peer_priorities,
             max_connections,

@@ -2,9 +2,10 @@
 //! hivemind-lite.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 use hivemind_core::ids::PublicKey;
+use parking_lot::RwLock;
 
 /// Blocks frames to and from certain peers. Clones share the filter.
 ///
@@ -29,12 +30,12 @@ impl PartitionFilter {
     /// Returns whether frames between this node and a peer are allowed. If the key is not known
     /// yet, they are: the filter is checked again when it is known.
     pub fn passes(&self, key: Option<&PublicKey>) -> bool {
-        let allowed = self.allowed.read().unwrap_or_else(PoisonError::into_inner);
+        let allowed = self.allowed.read();
         key.is_none_or(|key| allowed.as_ref().is_none_or(|allowed| allowed.contains(key)))
     }
 
     fn set(&self, allowed: Option<BTreeSet<PublicKey>>) {
-        *self.allowed.write().unwrap_or_else(PoisonError::into_inner) = allowed;
+        *self.allowed.write() = allowed;
     }
 }
 

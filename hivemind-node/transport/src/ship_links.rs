@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
 
 use hivemind_core::ids::PublicKey;
+use parking_lot::Mutex;
 use quinn::Connection;
 
 /// The size of the IP and UDP headers of a packet. The provider of a link counts them too.
@@ -49,7 +50,7 @@ impl ShipLinks {
 
     /// Starts to count. The ship is looked up later, because a host connects before it is a member.
     pub(super) fn opened(&self, peer: PublicKey, quic: &Connection) {
-        self.counts().open.insert(
+        self.counts.lock().open.insert(
             quic.stable_id(),
             OpenConnection {
                 peer,
@@ -60,14 +61,14 @@ impl ShipLinks {
     }
 
     pub(super) fn closed(&self, quic: &Connection) {
-        let mut counts = self.counts();
+        let mut counts = self.counts.lock();
         if let Some(mut connection) = counts.open.remove(&quic.stable_id()) {
             self.add_new_bytes(&mut connection, &mut counts.totals);
         }
     }
 
     pub(super) fn totals(&self) -> BTreeMap<String, LinkBytes> {
-        let mut counts = self.counts();
+        let mut counts = self.counts.lock();
         let Counts { open, totals } = &mut *counts;
         for connection in open.values_mut() {
             self.add_new_bytes(connection, totals);
@@ -102,10 +103,6 @@ impl ShipLinks {
         total.sent += sent.saturating_sub(connection.counted.sent);
         total.received += received.saturating_sub(connection.counted.received);
         connection.counted = LinkBytes { sent, received };
-    }
-
-    fn counts(&self) -> MutexGuard<'_, Counts> {
-        self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,11 +1,12 @@
 //! TLS and QUIC configuration: TLS 1.3 with certificates on both sides, the ALPN protocols, and the
 //! QUIC limits.
 
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_pki::{NodeIdentity, ReloadablePeerVerifier, TlsVerifier, Validity};
+use parking_lot::RwLock;
 use quinn::crypto::rustls::{
     HandshakeData, NoInitialCipherSuite, QuicClientConfig, QuicServerConfig,
 };
@@ -231,7 +232,7 @@ impl CertificateResolver {
             .set_roots(identity.roots(), identity.recovery_key())
             .ok_or(IdentityError::Ca)?;
         self.peer_verifier.set_own_validity(renewed.validity);
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = renewed;
+        *self.current.write() = renewed;
         Ok(())
     }
 
@@ -244,10 +245,7 @@ impl CertificateResolver {
     }
 
     fn current(&self) -> Current {
-        self.current
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.current.read().clone()
     }
 }
 

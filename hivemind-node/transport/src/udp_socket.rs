@@ -4,10 +4,11 @@ use std::fmt;
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll, ready};
 
 use hivemind_base::net::create_socket;
+use parking_lot::{Mutex, RwLock};
 use quinn::udp::{RecvMeta, Transmit, UdpSocketState};
 use quinn::{AsyncUdpSocket, UdpPoller};
 use socket2::{Protocol, Type};
@@ -68,11 +69,8 @@ impl ClosableSocket {
     /// Stops all sending and receiving, so that the endpoint looks to its peers like a crashed
     /// process. The port is free as soon as [`is_closed`](Self::is_closed).
     pub(super) fn close(&self) {
-        self.socket
-            .write()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        self.waiters().clear();
+        self.socket.write().take();
+        self.waiters.lock().clear();
     }
 
     /// Sends a packet outside any connection. It may be lost.
@@ -89,16 +87,12 @@ impl ClosableSocket {
     /// The receiver is ready when a packet comes from `address`, or the socket is closed.
     pub(super) fn next_packet_from(&self, address: SocketAddr) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
-        let mut waiters = self.waiters();
+        let mut waiters = self.waiters.lock();
         waiters.retain(|(_, waiter)| !waiter.is_closed());
         if self.open_socket().is_some() {
             waiters.push((self.mapped(address), sender));
         }
         receiver
-    }
-
-    fn waiters(&self) -> MutexGuard<'_, Vec<(SocketAddr, oneshot::Sender<()>)>> {
-        self.waiters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// An address in the family of this socket.
@@ -116,10 +110,7 @@ impl ClosableSocket {
     }
 
     fn open_socket(&self) -> Option<Arc<TokioSocket>> {
-        self.socket
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.socket.read().clone()
     }
 
     fn poll_packets(
@@ -176,7 +167,7 @@ impl AsyncUdpSocket for ClosableSocket {
         let used = bufs.len().min(USED_BUFFERS);
         let count = ready!(self.poll_packets(cx, &mut bufs[..used], meta))?;
         // Dropping a sender wakes its receiver.
-        self.waiters().retain(|(address, waiter)| {
+        self.waiters.lock().retain(|(address, waiter)| {
             !waiter.is_closed() && meta[..count].iter().all(|packet| packet.addr != *address)
         });
         Poll::Ready(Ok(count))

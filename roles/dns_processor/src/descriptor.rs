@@ -1,13 +1,14 @@
 //! The role `dns_processor` for applications: its settings, and the half that runs the DNS server.
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 use hivemind_sections::DnsHandle;
 use hivemind_types::role::{
     Apply, Check, CheckStatus, InstalledRole, Metric, MetricsReader, RoleContext, RoleDescriptor,
     RoleHandle, RoleSettings, Setting, SettingError, SettingValue,
 };
+use parking_lot::Mutex;
 
 use crate::last_valid_store::LastValidStore;
 use crate::reloaded_publishers::ReloadedPublishers;
@@ -140,12 +141,8 @@ struct StandbyServer {
 }
 
 impl StandbyServer {
-    fn server(&self) -> MutexGuard<'_, Option<Server>> {
-        self.server.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn serve(&self, serves: bool) -> Result<(), String> {
-        let mut server = self.server();
+        let mut server = self.server.lock();
         let Some(server) = server.as_mut() else {
             return Ok(());
         };
@@ -193,7 +190,7 @@ impl Apply<Zone> for DnsServer {
         if let Some(store) = store {
             applier = applier.with_store(store);
         }
-        *self.standby.server() = Some(server.twin());
+        *self.standby.server.lock() = Some(server.twin());
         self.running = Some((server, applier));
         Ok(())
     }
@@ -211,7 +208,7 @@ impl Apply<Zone> for DnsServer {
         if let Some((server, _)) = self.running.take() {
             server.stop().await;
         }
-        let twin = self.standby.server().take();
+        let twin = self.standby.server.lock().take();
         if let Some(twin) = twin {
             twin.stop().await;
         }

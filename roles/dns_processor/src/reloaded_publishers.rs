@@ -1,8 +1,7 @@
 //! Changes the setting `publishers` of a running DNS server.
 
-use std::sync::{Mutex, PoisonError};
-
 use hivemind_sections::PublisherRules;
+use parking_lot::Mutex;
 
 use crate::zone::Zone;
 
@@ -14,13 +13,13 @@ impl ReloadedPublishers {
     /// Replaces the setting. The next update of the role uses it.
     #[cfg(feature = "io")]
     pub(crate) fn set(&self, rules: PublisherRules) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(rules);
+        *self.0.lock() = Some(rules);
     }
 
     /// The zone with which a restarted server would begin. `None` if `last` has the current
     /// setting.
     pub(crate) fn new_zone(&self, last: &Zone) -> Option<Zone> {
-        let current = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let current = self.0.lock();
         let rules = std::slice::from_ref(current.as_ref()?);
         if last.settings().publishers == rules {
             return None;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::net::is_local_address;
@@ -14,6 +14,7 @@ use hivemind_types::role::{
     Apply, Check, CheckStatus, Metric, MetricsReader, ProblemReporter, RoleContext, RoleHandle,
 };
 use hivemind_types::{ExpectedDuring, ProblemSeverity, Symptom};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};
@@ -204,9 +205,7 @@ impl Apply<ProxyState> for Proxy {
 
     fn metrics(&self) -> MetricsReader {
         let counters = Arc::clone(&self.counters);
-        MetricsReader::new(move || {
-            metrics(*counters.lock().unwrap_or_else(PoisonError::into_inner))
-        })
+        MetricsReader::new(move || metrics(*counters.lock()))
     }
 
     fn check(&self, is_running: bool) -> Vec<Check> {
@@ -552,7 +551,7 @@ impl Task {
     /// know all hosts.
     async fn collect(&mut self, installed: Option<&Routing>) -> Option<(Arc<ProxyState>, Routing)> {
         let start = Instant::now();
-        let counters = *self.counters.lock().unwrap_or_else(PoisonError::into_inner);
+        let counters = *self.counters.lock();
         let is_lone = counters
             .loaded
             .is_none_or(|loaded| start >= loaded + self.delays.longest);
@@ -592,6 +591,6 @@ impl Task {
     }
 
     fn count(&self, update: impl FnOnce(&mut Counters)) {
-        update(&mut self.counters.lock().unwrap_or_else(PoisonError::into_inner));
+        update(&mut self.counters.lock());
     }
 }

@@ -14,11 +14,11 @@ use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::{Ages, KnownDate, MAX_CLOCK_STEP_MS, Operation, StreamName, wire};
 
+use super::append_own;
 use crate::groups::state::replicated_state::ReplicatedState;
 use crate::groups::{AccessRules, ReplicatedData};
 use crate::ids::ProposalId;
 use crate::time::{Now, Timestamp};
-use crate::wire::command::Proposal;
 
 type Group<D> = RaftGroup<ReplicatedState<D>>;
 
@@ -116,16 +116,5 @@ fn append<D: ReplicatedData>(
     operation: &Operation,
     ctx: &mut Context<'_>,
 ) -> ProposalId {
-    let id = group.next_internal_id(ctx);
-    let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-    group.append(
-        Proposal {
-            id,
-            time: ctx.now.wall,
-            command: wire::encode_operation(operation).into(),
-        },
-        deadline,
-        ctx,
-    );
-    id
+    append_own(group, wire::encode_operation(operation), ctx)
 }

@@ -24,7 +24,8 @@ use hivemind_membership::context::Context;
 use hivemind_membership::protocol::message::{GroupMessage, GroupRequest};
 use hivemind_membership::storage::{RecoveredRaftLog, Write};
 use hivemind_raft::{
-    Configuration, GroupPanic, Job, LogEnd, LogLoss, RecoverError, RepairCounts, SnapshotEncoder,
+    Configuration, GroupPanic, Job, LogEnd, LogLoss, RaftGroup, RecoverError, RepairCounts,
+    SnapshotEncoder,
 };
 use hivemind_records::query_queue::Asker;
 use hivemind_records::store::{FileError, FileId, Files, ReadError};
@@ -37,7 +38,8 @@ use self::admission::StatusRequest;
 use self::clock_guard::JumpStatus;
 use super::channel::{Batch, BatchMessage, BatchOutcome, Lane, Status};
 use super::state::frozen_copy::FrozenCopy;
-use super::{AccessRules, CopyProgress};
+use super::state::replicated_state::ReplicatedState;
+use super::{AccessRules, CopyProgress, ReplicatedData};
 use crate::error::UnknownData;
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::keys::Keys;
@@ -375,4 +377,21 @@ pub(crate) trait Replica: Send {
     fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool;
     fn take_outputs(&mut self) -> VecDeque<ReplicaOutput>;
     fn status(&self) -> ReplicaStatus;
+}
+
+/// As the leader, appends a command that no client has sent.
+fn append_own<D: ReplicatedData>(
+    group: &mut RaftGroup<ReplicatedState<D>>,
+    command: Vec<u8>,
+    ctx: &mut Context<'_>,
+) -> ProposalId {
+    let id = group.next_internal_id(ctx);
+    let proposal = Proposal {
+        id,
+        time: ctx.now.wall,
+        command: command.into(),
+    };
+    let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
+    group.append(proposal, deadline, ctx);
+    id
 }

@@ -26,6 +26,7 @@ use hivemind_types::error::SnapshotError;
 use imbl::OrdMap;
 
 use super::admission::{Admission, StatusRequest};
+use super::append_own;
 use super::clock_guard::ClockGuard;
 use super::disk_space::DiskSpace;
 use super::interests::Interests;
@@ -46,7 +47,6 @@ use crate::keys::Keys;
 use crate::node_message::PeerMessage;
 use crate::node_message::comparison::ComparisonMessage;
 use crate::time::{Now, Timestamp};
-use crate::wire::command::Proposal;
 use crate::wire::event::VotingStatus;
 
 /// How often the leader compares its data with the members of the cluster, in milliseconds.
@@ -497,17 +497,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some(command) = D::begin_term_command() else {
             return;
         };
-        let id = group.next_internal_id(ctx);
-        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(
-            Proposal {
-                id,
-                time: ctx.now.wall,
-                command: command.into(),
-            },
-            deadline,
-            ctx,
-        );
+        let id = append_own(group, command, ctx);
         // Raft refuses all proposals during a transfer of leadership.
         self.begin_term = group.is_pending(id).then(|| (id, group.term(), ctx.now));
     }
@@ -555,17 +545,7 @@ impl<D: ReplicatedData> ReplicaSlot<D> {
         let Some(command) = group.state().map(|state| &state.data).and_then(due) else {
             return;
         };
-        let id = group.next_internal_id(ctx);
-        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(
-            Proposal {
-                id,
-                time,
-                command: command.into(),
-            },
-            deadline,
-            ctx,
-        );
+        let id = append_own(group, command, ctx);
         self.due_command = Some(id);
     }
 }

@@ -19,6 +19,7 @@ use std::time::Duration;
 use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine as _};
 
+use super::append_own;
 use crate::groups::ReplicatedData;
 use crate::groups::state::history::{FIRST_VERSION, History, HistoryEntry};
 use crate::groups::state::replicated_state::ReplicatedState;
@@ -27,7 +28,6 @@ use crate::injected_bug::InjectedBug;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus, VersionStatus};
 use crate::time::Time;
 use crate::wire::codec;
-use crate::wire::command::Proposal;
 
 /// How often a node announces a later version, and how often the leader logs the sum of new
 /// results.
@@ -108,7 +108,7 @@ impl Versions {
             self.first_led_at.get_or_insert(ctx.now.time);
         }
         if let Some(entry) = self.due_entry(group, ctx) {
-            self.append(entry, group, ctx);
+            self.appended = Some(append_own(group, codec::encode(&entry), ctx));
         }
     }
 
@@ -119,28 +119,9 @@ impl Versions {
         ctx: &mut Context<'_>,
     ) {
         if group.comparison_handler().take_accepted_choice() {
-            self.append(HistoryEntry::Accepted, group, ctx);
+            let accepted = codec::encode(&HistoryEntry::Accepted);
+            self.appended = Some(append_own(group, accepted, ctx));
         }
-    }
-
-    fn append<D: ReplicatedData>(
-        &mut self,
-        entry: HistoryEntry,
-        group: &mut Group<D>,
-        ctx: &mut Context<'_>,
-    ) {
-        let id = group.next_internal_id(ctx);
-        let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
-        group.append(
-            Proposal {
-                id,
-                time: ctx.now.wall,
-                command: codec::encode(&entry).into(),
-            },
-            deadline,
-            ctx,
-        );
-        self.appended = Some(id);
     }
 
     fn announce<D: ReplicatedData>(

@@ -8,11 +8,12 @@ use std::ffi::OsStr;
 use std::io::{self, PipeReader, Read as _, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use rustix::io::retry_on_intr;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use thiserror::Error;
@@ -178,7 +179,7 @@ impl OutputTail {
         thread::spawn(move || {
             let mut buffer = [0; 4096];
             while let Ok(length @ 1..) = reader.read(&mut buffer) {
-                let mut tail = in_thread.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut tail = in_thread.lock();
                 tail.extend_from_slice(&buffer[..length]);
                 let excess = tail.len().saturating_sub(MAX_OUTPUT);
                 tail.drain(..excess);
@@ -192,7 +193,7 @@ impl OutputTail {
     fn text(self) -> String {
         // A process in the background may keep the pipe open.
         let _ = self.closed.recv_timeout(OUTPUT_GRACE);
-        let tail = self.tail.lock().unwrap_or_else(PoisonError::into_inner);
+        let tail = self.tail.lock();
         let text = String::from_utf8_lossy(&tail);
         text.lines()
             .map(str::trim)

@@ -1,8 +1,9 @@
 //! A pool of slots, shared fairly: a client that holds many slots cannot block the others.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// A pool with a fixed number of slots, and a limit for each owner. Clones share the slots.
@@ -44,7 +45,7 @@ impl<O: Copy + Ord> FairSlotPool<O> {
     /// Acquires a free slot. Returns `None` if there is none, or if the owner has reached its
     /// limit.
     pub fn try_acquire(&self, owner: O) -> Option<PoolSlot<O>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         (state.slots.len() < self.capacity && state.count(owner) < self.max_per_owner)
             .then(|| self.add(&mut state, owner))
     }
@@ -57,7 +58,7 @@ impl<O: Copy + Ord> FairSlotPool<O> {
     ///
     /// The holder of a slot must wait for [`PoolSlot::revoked`] and then stop using the slot.
     pub fn acquire_or_revoke(&self, owner: O) -> Option<PoolSlot<O>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if state.slots.len() >= self.capacity {
             let (largest_owner, owned) = state.largest_owner()?;
             if owned < state.count(owner) + 2 {
@@ -70,7 +71,7 @@ impl<O: Copy + Ord> FairSlotPool<O> {
 
     /// The number of slots in use.
     pub fn used(&self) -> usize {
-        self.state().slots.len()
+        self.state.lock().slots.len()
     }
 
     fn add(&self, state: &mut PoolState<O>, owner: O) -> PoolSlot<O> {
@@ -89,10 +90,6 @@ impl<O: Copy + Ord> FairSlotPool<O> {
             revoked,
             pool: self.clone(),
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, PoolState<O>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -141,7 +138,7 @@ impl<O: Copy + Ord> PoolSlot<O> {
 
 impl<O: Copy + Ord> Drop for PoolSlot<O> {
     fn drop(&mut self) {
-        self.pool.state().slots.remove(&self.slot_number);
+        self.pool.state.lock().slots.remove(&self.slot_number);
     }
 }
 

@@ -1,10 +1,11 @@
 //! Lets several tasks share one reporter of problems.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_types::Symptom;
 use hivemind_types::role::ProblemReporter;
+use parking_lot::Mutex;
 
 use crate::supervisor::Supervisor;
 
@@ -30,7 +31,7 @@ impl ProblemSources {
 
     /// Passes the current problems, and all later ones, to `target`.
     pub fn report_to(&self, target: ProblemReporter) {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.target = Some(target);
         if !state.problems.is_empty() {
             state.report();
@@ -39,12 +40,12 @@ impl ProblemSources {
 
     /// A new source. It replaces only its own problems.
     pub fn source(&self) -> ProblemReporter {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         state.sources += 1;
         let sources = self.clone();
         let number = state.sources;
         ProblemReporter::of_symptoms(move |problems| {
-            let mut state = sources.state();
+            let mut state = sources.0.lock();
             state.problems.insert(number, problems);
             state.problems.retain(|_, problems| !problems.is_empty());
             state.report();
@@ -54,10 +55,6 @@ impl ProblemSources {
     /// A supervisor with a source of its own. [`Supervisor::new`] explains `job`.
     pub fn supervisor(&self, job: impl Into<String>) -> Supervisor {
         Supervisor::new(job, self.source())
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

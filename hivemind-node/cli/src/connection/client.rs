@@ -14,8 +14,8 @@ use hivemind_client::internal::{
     Response, RetryPolicy, SendError, ServerAddress, ServerSentEvent,
 };
 use hivemind_core::wire::region::RegionName;
+use hivemind_pki::random_bytes;
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
-use ring::rand::{SecureRandom as _, SystemRandom};
 use rustix::fs::{Access, AtFlags, CWD, accessat};
 use rustix::io::Errno;
 use serde::Serialize;
@@ -327,7 +327,7 @@ impl ApiClient {
         &self,
         request: ApiRequest,
     ) -> Result<T, CliError> {
-        self.change(as_write(request)?, REPEATED).await
+        self.change(as_write(request), REPEATED).await
     }
 
     /// Like [`write`](Self::write), but after a lost response it waits for the node to restart.
@@ -343,7 +343,7 @@ impl ApiClient {
         } else {
             ACROSS_RESTART
         };
-        self.change(as_write(request)?, policy).await
+        self.change(as_write(request), policy).await
     }
 
     /// Sends a change of regions, streams or consumers, which cannot be retried.
@@ -351,7 +351,7 @@ impl ApiClient {
         &self,
         request: ApiRequest,
     ) -> Result<T, CliError> {
-        self.change(as_write(request)?, RetryPolicy::ONCE).await
+        self.change(as_write(request), RetryPolicy::ONCE).await
     }
 
     /// Gets an object with a revision. `None` if it does not exist.
@@ -684,12 +684,12 @@ fn get_request(path: &str, accept: &'static str) -> ApiRequest {
 }
 
 /// Gives a change of records a new idempotency key, and a media type if it has none.
-fn as_write(mut request: ApiRequest) -> Result<ApiRequest, CliError> {
+fn as_write(mut request: ApiRequest) -> ApiRequest {
     request
         .headers
         .entry(header::CONTENT_TYPE)
         .or_insert(HeaderValue::from_static(JSON));
-    Ok(request.idempotency_key(random_id()?))
+    request.idempotency_key(random_id())
 }
 
 fn failing_fast(request: ApiRequest) -> ApiRequest {
@@ -708,12 +708,8 @@ pub(crate) fn with_parameter(path: &str, parameter: &str) -> String {
 }
 
 /// A random number that identifies a write or a reader.
-pub(crate) fn random_id() -> Result<u128, CliError> {
-    let mut bytes = [0; 16];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| CliError::Refused("the system has no random numbers".to_owned()))?;
-    Ok(u128::from_be_bytes(bytes))
+pub(crate) fn random_id() -> u128 {
+    u128::from_be_bytes(random_bytes())
 }
 
 /// Whether the node responds only after a change. Then a late response is normal.

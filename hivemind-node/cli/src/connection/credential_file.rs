@@ -1,7 +1,8 @@
 //! The credential of the CLI. A command that runs for long finds a new secret in its file.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::error::CliError;
 
@@ -20,10 +21,7 @@ impl CredentialFile {
     /// The secret that the file has now. The last one stays while the file is missing or empty,
     /// because a process may be replacing it.
     pub(super) fn secret(&self) -> String {
-        let mut last = self
-            .last_secret
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.last_secret.lock();
         // A pipe can be read only once.
         if self.path.is_file()
             && let Ok(secret) = read_secret(&self.path)

@@ -13,6 +13,7 @@ use hivemind_api::LockName;
 use hivemind_api::model::Status;
 use hivemind_api::registry::EntryName;
 use hivemind_base::process::process_tree;
+use hivemind_client::internal::lease_clock;
 use hivemind_client::internal::{resume_lock_request, routes, with_shared_queue_entry};
 use hivemind_client::{ClientError, Lock, LockRequest, Lost};
 use hivemind_core::duration_text::parse as parse_duration;
@@ -20,7 +21,6 @@ use hivemind_core::printable::Printable;
 use hivemind_core::time::Time;
 use hivemind_core::wire::region::RegionName;
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal, setsid};
-use rustix::time::{ClockId, clock_gettime};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
 use tokio::process::Command;
@@ -66,22 +66,13 @@ pub struct LockArgs {
     pub command: Vec<OsString>,
 }
 
-/// A clock that also runs while the machine sleeps.
-fn now() -> Time {
-    let time = clock_gettime(ClockId::Boottime);
-    Time::from_origin(Duration::new(
-        time.tv_sec.unsigned_abs(),
-        u32::try_from(time.tv_nsec).unwrap_or_default(),
-    ))
-}
-
 /// Runs the command. Its exit status becomes the one of `hivemind`.
 pub(crate) async fn lock(
     client: ApiClient,
     args: &LockArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let deadline = args.wait.map(|wait| now() + wait);
+    let deadline = args.wait.map(|wait| lease_clock() + wait);
     // Without --wait, the commands of a timer would pile up while the daemon is off.
     if let Some(wait) = args.wait.filter(|wait| !wait.is_zero()) {
         let _ = timeout(wait, wait_for_node(&client, printer)).await;
@@ -123,7 +114,7 @@ async fn acquire(
     deadline: Option<Time>,
     printer: &Printer,
 ) -> Result<Lock, ClientError> {
-    let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(now()));
+    let remaining = || deadline.map_or(Duration::MAX, |deadline| deadline.since(lease_clock()));
     let error = match request.clone().wait(Duration::ZERO).await {
         Err(error) if !remaining().is_zero() => error,
         result => return result,
@@ -197,7 +188,7 @@ impl DeadlinePipe {
 
     fn send(&self, lock: &Lock) {
         // In this order, a pause between the two calls makes the deadline earlier.
-        let deadline = now() + lock.remaining();
+        let deadline = lease_clock() + lock.remaining();
         let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
         // If the supervisor does not get it, it stops the command at the former deadline.
         let _ = self.sender.try_write(&millis.to_be_bytes());
@@ -210,7 +201,7 @@ async fn end_of_lease(mut deadlines: pipe::Receiver) {
     let mut bytes = [0; 8];
     loop {
         let pause = deadline.map_or(CLOCK_INTERVAL, |deadline: Time| {
-            deadline.since(now()).min(CLOCK_INTERVAL)
+            deadline.since(lease_clock()).min(CLOCK_INTERVAL)
         });
         // A pipe does not split such small writes.
         match timeout(pause, deadlines.read(&mut bytes)).await {
@@ -219,7 +210,7 @@ async fn end_of_lease(mut deadlines: pipe::Receiver) {
                     u64::from_be_bytes(bytes),
                 )))
             }
-            Err(_) if deadline.is_none_or(|deadline| now() < deadline) => {}
+            Err(_) if deadline.is_none_or(|deadline| lease_clock() < deadline) => {}
             Ok(_) | Err(_) => return,
         }
     }

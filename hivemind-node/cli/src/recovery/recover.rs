@@ -206,7 +206,7 @@ pub(crate) async fn replace_key(
         "this creates a new recovery key. Your stored key is then not valid any more",
         printer,
     )?;
-    let key = RecoveryKey::generate().map_err(CliError::refused)?;
+    let key = RecoveryKey::generate();
     let public_key = HEXLOWER.encode(&key.public().0);
     let _replaced: RecoveryKeyResult = client
         .post("/api/v1/recovery/key", &RecoveryKeyBody { public_key })

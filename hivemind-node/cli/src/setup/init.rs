@@ -13,9 +13,9 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::feature::FeatureName;
 use hivemind_core::wire::grants::Grants;
 use hivemind_pki::CertificateAuthority;
+use hivemind_pki::random_bytes;
 use hivemind_runtime::{NewCredential, NodeHandle, NodeStartError, RecoveryKey};
 use hivemind_storage::DataFolderSetup;
-use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::Serialize;
 use tokio::time::timeout;
 
@@ -61,7 +61,7 @@ pub(crate) async fn init(
     check_clock_is_set()?;
     let options = NewNodeOptions::sole_voter(args.name.as_ref(), &[]);
     let new_node = NewNode::prepare(&server.config, &args.node, &options, printer)?;
-    let recovery_key = RecoveryKey::generate().map_err(CliError::refused)?;
+    let recovery_key = RecoveryKey::generate();
     let public_key = recovery_key.public();
     let (cluster, credential, setup) = new_node
         .run_as_daemon_user(async || {
@@ -112,7 +112,7 @@ async fn create_cluster(
             data_dir.display()
         ));
     }
-    let cluster = ClusterId(random()?);
+    let cluster = ClusterId(u64::from_be_bytes(random_bytes()));
     let ca = CertificateAuthority::new(cluster).map_err(CliError::refused)?;
     let mut settings = Settings::default();
     settings.control.admission = AdmissionPolicy::Enrolled;
@@ -199,12 +199,4 @@ async fn hold_features(
         }
     }
     Ok(())
-}
-
-fn random() -> Result<u64, CliError> {
-    let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| {
-        CliError::Refused("the operating system provides no random numbers".to_owned())
-    })?;
-    Ok(u64::from_be_bytes(bytes))
 }

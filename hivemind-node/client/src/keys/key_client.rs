@@ -5,11 +5,11 @@ use std::sync::Arc;
 use crate::node_access::NodeSide as _;
 use crate::sending::{Link, Requests};
 use crate::{ClientError, Consistency, RegionClient, Revision, StreamName};
+use hivemind_pki::random_bytes;
 use hivemind_records::{
     CredentialTie, Entries, EntryQuery, MemberTie, Outcome, Refusal, SESSIONS_TABLE, Session,
     SessionCommand, SessionId, Transaction, requests,
 };
-use ring::rand::{SecureRandom as _, SystemRandom};
 
 use crate::role_api::ApiNode;
 
@@ -129,9 +129,7 @@ impl KeyClient<'_> {
         }
         match self.region.retry() {
             Some(retry) => id = SessionId(retry.key().digest().to_be_bytes()),
-            None => SystemRandom::new()
-                .fill(&mut id.0)
-                .map_err(|_| ClientError::Unavailable)?,
+            None => id.0 = random_bytes(),
         }
         let create = SessionCommand::Create(id, session, tie);
         let author = Arc::clone(self.region.author());

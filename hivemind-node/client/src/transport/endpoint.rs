@@ -1,6 +1,5 @@
 //! Exchanges requests and responses with one node, and receives its event streams.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,6 +7,7 @@ use hivemind_base::net::connector::{RequestBody, RequestSender, request_body, st
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
+use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -96,11 +96,7 @@ impl Endpoint {
             let message = self
                 .message(request, authorization)
                 .map_err(ExchangeError::Invalid)?;
-            let idle = self
-                .idle
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .pop();
+            let idle = self.idle.lock().pop();
             let is_new = idle.is_none();
             let mut connection = match idle {
                 Some(connection) => connection,
@@ -258,11 +254,7 @@ impl Response<'_> {
             body.extend_from_slice(&chunk);
         }
         if idle_connections > 0 && self.connection.ready().await.is_ok() {
-            let mut idle = self
-                .endpoint
-                .idle
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut idle = self.endpoint.idle.lock();
             if idle.len() < idle_connections {
                 idle.push(self.connection);
             }

@@ -1,8 +1,8 @@
 //! Which node a client tries first.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// The client leaves a node after cancelled calls have waited this long for it, without a response
@@ -21,17 +21,13 @@ struct Preferred {
 }
 
 impl NodeChoice {
-    fn lock(&self) -> MutexGuard<'_, Preferred> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn number(&self) -> usize {
-        self.lock().number
+        self.0.lock().number
     }
 
     /// Many requests can fail at one node. Only the first of them changes the choice.
     pub(super) fn leave(&self, number: usize, next: usize) {
-        let mut preferred = self.lock();
+        let mut preferred = self.0.lock();
         if preferred.number == number {
             *preferred = Preferred {
                 number: next,
@@ -51,7 +47,7 @@ impl NodeChoice {
     }
 
     pub(super) fn on_response(&self, number: usize) {
-        let mut preferred = self.lock();
+        let mut preferred = self.0.lock();
         if preferred.number == number {
             preferred.vain_wait = Duration::ZERO;
             preferred.responded_at = Some(Instant::now());
@@ -69,7 +65,7 @@ pub(super) struct OpenCall<'a> {
 
 impl Drop for OpenCall<'_> {
     fn drop(&mut self) {
-        let mut preferred = self.choice.lock();
+        let mut preferred = self.choice.0.lock();
         if preferred.number != self.number || preferred.responded_at >= Some(self.since) {
             return;
         }

@@ -2,10 +2,11 @@
 //! fill the disk.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_runtime::audit;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::Layer;
@@ -44,7 +45,7 @@ impl LogRateLimit {
             metadata.file().unwrap_or(metadata.name()),
             metadata.line().unwrap_or_default(),
         );
-        let mut counters = self.counters();
+        let mut counters = self.counters.lock();
         let counter = counters.entry(source).or_insert(Counter {
             target: metadata.target(),
             window_start: now,
@@ -71,7 +72,8 @@ impl LogRateLimit {
 
     /// The number of lines that were ever dropped from the audit log.
     pub(super) fn dropped_audit_lines(&self) -> u64 {
-        self.counters()
+        self.counters
+            .lock()
             .values()
             .filter(|counter| counter.target.starts_with(audit::PREFIX))
             .map(|counter| counter.dropped)
@@ -81,7 +83,8 @@ impl LogRateLimit {
     fn take_dropped(&self) -> Vec<(String, u64)> {
         let mut dropped = Vec::new();
         for ((file, line), counter) in self
-            .counters()
+            .counters
+            .lock()
             .iter_mut()
             .filter(|(_, counter)| counter.dropped > counter.reported)
         {
@@ -95,10 +98,6 @@ impl LogRateLimit {
             counter.reported = counter.dropped;
         }
         dropped
-    }
-
-    fn counters(&self) -> MutexGuard<'_, BTreeMap<SourceLine, Counter>> {
-        self.counters.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -122,7 +121,7 @@ mod tests {
 
     impl Write for Buffer {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0.lock().unwrap().write(bytes)
+            self.0.lock().write(bytes)
         }
 
         fn flush(&mut self) -> io::Result<()> {
@@ -148,7 +147,7 @@ mod tests {
         rate_limit.report_dropped();
         tokio::time::advance(WINDOW).await;
         log_repeatedly(1);
-        let text = String::from_utf8(buffer.0.lock().unwrap().clone()).unwrap();
+        let text = String::from_utf8(buffer.0.lock().clone()).unwrap();
         assert_eq!(
             text.matches("repeated").count() as u64,
             MAX_LINES + 1,

@@ -5,10 +5,11 @@ use std::any::Any;
 use std::io::{self, Write};
 use std::mem::take;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use parking_lot::{Condvar, Mutex};
 use tokio::sync::Notify;
 
 /// The maximum size in bytes of the lines that wait for the thread. Lines above it are dropped.
@@ -68,7 +69,7 @@ impl LogWriter {
     pub(super) async fn pass_on_panic(&self) {
         loop {
             self.queue.panicked.notified().await;
-            let panic = self.queue.state().panic.take();
+            let panic = self.queue.state.lock().panic.take();
             if let Some(panic) = panic {
                 resume_unwind(panic);
             }
@@ -78,13 +79,13 @@ impl LogWriter {
     /// The number of lines that were dropped since the start, because the reader was too slow or is
     /// gone.
     pub(super) fn dropped(&self) -> u64 {
-        self.queue.state().dropped
+        self.queue.state.lock().dropped
     }
 
     /// Returns how many lines were dropped since the last call. Returns 0 while lines wait, because
     /// a report would be dropped too.
     pub(super) fn take_dropped(&self) -> u64 {
-        let mut state = self.queue.state();
+        let mut state = self.queue.state.lock();
         if !state.is_idle() {
             return 0;
         }
@@ -95,17 +96,16 @@ impl LogWriter {
 
     /// Waits until all lines are written, for at most `timeout`. Blocks the thread.
     pub(super) fn wait_until_written(&self, timeout: Duration) {
-        let waited = self
-            .queue
+        let mut state = self.queue.state.lock();
+        self.queue
             .changed
-            .wait_timeout_while(self.queue.state(), timeout, |state| !state.is_idle());
-        drop(waited);
+            .wait_while_for(&mut state, |state| !state.is_idle(), timeout);
     }
 }
 
 impl Write for LogWriter {
     fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
-        let mut state = self.queue.state();
+        let mut state = self.queue.state.lock();
         if state.waiting.len() + lines.len() <= MAX_WAITING {
             state.waiting.extend_from_slice(lines);
             // The thread may run at once, and would have to wait for the lock.
@@ -123,23 +123,18 @@ impl Write for LogWriter {
 }
 
 impl Queue {
-    fn state(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The thread: writes all lines that are queued. If the reader is gone, the lines count as
     /// dropped.
     fn write_lines(&self, mut output: impl Write) {
         loop {
-            let waited = self
-                .changed
-                .wait_while(self.state(), |state| state.waiting.is_empty());
-            let mut state = waited.unwrap_or_else(PoisonError::into_inner);
+            let mut state = self.state.lock();
+            self.changed
+                .wait_while(&mut state, |state| state.waiting.is_empty());
             let lines = take(&mut state.waiting);
             state.is_writing = true;
             drop(state);
             let result = catch_unwind(AssertUnwindSafe(|| output.write_all(&lines)));
-            let mut state = self.state();
+            let mut state = self.state.lock();
             state.is_writing = false;
             if !matches!(result, Ok(Ok(()))) {
                 state.dropped += count_lines(&lines);

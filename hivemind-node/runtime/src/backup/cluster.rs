@@ -21,7 +21,6 @@ use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
 use hivemind_core::view::View;
 use hivemind_core::{region_of_fixed_group, storage};
-use hivemind_pki::node_keys::KeyError;
 use thiserror::Error;
 
 use super::region_fetch::describe_host;
@@ -54,9 +53,6 @@ pub enum NodeBackupError {
         "this host has set aside no such copy of the region global with the state of the cluster; see `hivemind region copies`"
     )]
     NoSuchCopy,
-    /// The system gives no random numbers.
-    #[error(transparent)]
-    Randomness(#[from] KeyError),
 }
 
 /// Why [`NodeHandle::start_backup`] failed.
@@ -314,9 +310,7 @@ pub async fn start_backup(
     files.extend(own.into_iter().map(FileSource::Own));
     files.retain(|file| saved.insert(file.id().to_string()));
     let encode = move || {
-        let ca_key = ca_key
-            .map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase))
-            .transpose()?;
+        let ca_key = ca_key.map(|(pem, passphrase)| SealedText::seal(&pem, &passphrase));
         let head = BackupFile {
             created,
             voter,

@@ -5,7 +5,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hivemind_core::storage::File;
-use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CertificateAuthority, is_self_signed};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
@@ -38,7 +37,7 @@ pub fn stored_trusted_cas(folder: &Path) -> Option<Vec<CertificateDer<'static>>>
 }
 
 /// The key of the CA in a data directory, encrypted with a passphrase. `None` if it cannot be read.
-pub fn sealed_ca_key(folder: &Path, passphrase: &str) -> Option<Result<SealedText, KeyError>> {
+pub fn sealed_ca_key(folder: &Path, passphrase: &str) -> Option<SealedText> {
     Some(SealedText::seal(
         &stored_ca(folder)?.to_pem_with_key(),
         passphrase,

@@ -9,8 +9,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::{BackupTransfer, RegionBackup};
+use hivemind_pki::random_bytes;
 use hivemind_records::Piece;
-use ring::rand::{SystemRandom, generate};
 use thiserror::Error;
 use tokio::task::spawn_blocking;
 
@@ -89,11 +89,7 @@ pub async fn start_region_backup(
         )
     });
     saved.truncate(MAX_SAVED_FILES);
-    let number = u64::from_le_bytes(
-        generate::<[u8; 8]>(&SystemRandom::new())
-            .expect("Linux has random numbers")
-            .expose(),
-    );
+    let number = u64::from_le_bytes(random_bytes());
     let mut silent_attempts = 0;
     while silent_attempts < MAX_SILENT_ATTEMPTS {
         let host = *hosts.first().ok_or(RegionBackupError::NoCopy)?;

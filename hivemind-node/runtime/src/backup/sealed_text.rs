@@ -3,10 +3,9 @@
 use std::fmt;
 use std::num::NonZeroU32;
 
-use hivemind_pki::node_keys::KeyError;
+use hivemind_pki::random_bytes;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::pbkdf2::{self, PBKDF2_HMAC_SHA256};
-use ring::rand::{SecureRandom as _, SystemRandom};
 use serde::{Deserialize, Serialize};
 
 /// The minimum length of a passphrase, in characters.
@@ -32,14 +31,8 @@ pub struct SealedText {
 
 impl SealedText {
     /// Takes a fifth of a second.
-    ///
-    /// # Errors
-    /// [`KeyError::NoRandomness`].
-    pub(crate) fn seal(text: &str, passphrase: &str) -> Result<Self, KeyError> {
-        let mut salt = [0; 32];
-        SystemRandom::new()
-            .fill(&mut salt)
-            .map_err(|_| KeyError::NoRandomness)?;
+    pub(crate) fn seal(text: &str, passphrase: &str) -> Self {
+        let salt: [u8; 32] = random_bytes();
         let mut ciphertext = text.as_bytes().to_vec();
         let sealed = derive_key(passphrase, &salt, ITERATIONS).seal_in_place_append_tag(
             nonce(),
@@ -47,11 +40,11 @@ impl SealedText {
             &mut ciphertext,
         );
         sealed.expect("the text is short");
-        Ok(SealedText {
+        SealedText {
             salt,
             iterations: ITERATIONS.get(),
             ciphertext,
-        })
+        }
     }
 
     /// Decrypts the text. `None` if the passphrase is wrong.
@@ -95,7 +88,7 @@ mod tests {
 
     #[test]
     fn only_the_right_passphrase_decrypts_a_text() {
-        let sealed = SealedText::seal("secret", "correct horse").unwrap();
+        let sealed = SealedText::seal("secret", "correct horse");
         assert_eq!(sealed.open("correct horse").as_deref(), Some("secret"));
         assert_eq!(sealed.open("correct horse "), None);
         let damaged = SealedText {
@@ -113,7 +106,7 @@ mod tests {
         );
         assert_ne!(
             sealed,
-            SealedText::seal("secret", "correct horse").unwrap(),
+            SealedText::seal("secret", "correct horse"),
             "each one has its own salt"
         );
     }

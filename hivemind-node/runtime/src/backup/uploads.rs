@@ -6,12 +6,13 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::storage::{File, FileError, FileWriter, Files};
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::Piece;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 struct Upload {
@@ -35,14 +36,10 @@ impl BackupUploads {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<RegionName, Upload>> {
-        self.uploads.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Writes a chunk, and waits for the disk. Returns false if the chunk neither begins a part nor
     /// continues one. That ends the upload, as an error does.
     pub(crate) fn add(&self, region: RegionName, chunk: &Piece) -> Result<bool, FileError> {
-        let known = self.lock().remove(&region);
+        let known = self.uploads.lock().remove(&region);
         let mut upload = known.unwrap_or_else(|| Upload {
             parts: Vec::new(),
             unfinished: None,
@@ -60,20 +57,22 @@ impl BackupUploads {
             upload.parts.push(writer.finish(None)?);
         }
         upload.used_at = Instant::now();
-        self.lock().insert(region, upload);
+        self.uploads.lock().insert(region, upload);
         Ok(true)
     }
 
     /// Ends an upload, and returns its complete parts in their order.
     pub(crate) fn take(&self, region: &RegionName) -> Vec<Arc<dyn File>> {
-        self.lock()
+        self.uploads
+            .lock()
             .remove(region)
             .map(|upload| upload.parts)
             .unwrap_or_default()
     }
 
     pub(crate) fn forget_idle(&self, limit: Duration) {
-        self.lock()
+        self.uploads
+            .lock()
             .retain(|_, upload| upload.used_at.elapsed() < limit);
     }
 }

@@ -526,7 +526,7 @@ impl DriverTask {
                 AcceptedRequest::Ask { input, response } => {
                     drop(response.send(self.machine.handle_input(input, now)))
                 }
-                AcceptedRequest::Query(query) => query.answer(&self.machine),
+                AcceptedRequest::Query(MachineQuery(read)) => read(&self.machine),
                 AcceptedRequest::KeepRouteRecords(records) => {
                     let section = self.route_ages.section_with(&records, &self.machine, now);
                     // At once, so that it replaces no newer routes.

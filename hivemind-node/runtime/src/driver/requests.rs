@@ -6,15 +6,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_core::ProblemList;
-use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, RequestId, Seq};
+use hivemind_core::ids::{GroupId, Index, NodeId, Position, RequestId, Seq};
 use hivemind_core::machine::{
     InputAnswer, Machine, MachineInput, PublishError, RecoveryError, Reply,
 };
 use hivemind_core::message::{GroupOutcome, GroupRequest};
-use hivemind_core::wire::access::{EnrolledKey, PresentedSecret, TokenInfo};
-use hivemind_core::wire::command::{Outcome, VoterOverride};
+use hivemind_core::wire::access::PresentedSecret;
+use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::event::LogEvent;
 use hivemind_core::wire::host_config::Section;
 use hivemind_core::wire::recovery::SignedRecovery;
 use hivemind_core::wire::run_order::{RunQuestion, RunResponse};
@@ -100,54 +99,11 @@ pub(crate) enum Request {
 }
 
 /// Reads state of the state machine without changing it.
-pub(crate) enum MachineQuery {
-    /// `None` if this node is not a voter.
-    Tokens {
-        response: oneshot::Sender<Option<Vec<TokenInfo>>>,
-    },
-    /// All enrolled keys. `None` if this node is not a voter.
-    Admitted {
-        response: oneshot::Sender<Option<Vec<EnrolledKey>>>,
-    },
-    /// `None` if this node is not a voter.
-    VoterOverrides {
-        response: oneshot::Sender<Option<Vec<(NodeId, VoterOverride)>>>,
-    },
-    /// The last events that the node keeps.
-    History {
-        response: oneshot::Sender<Vec<LogEvent>>,
-    },
-    /// The name under which a key was admitted.
-    AdmittedName {
-        key: PublicKey,
-        response: oneshot::Sender<Option<NodeName>>,
-    },
-    /// Any other request.
-    Call(Box<dyn FnOnce(&Machine) + Send>),
-}
+pub(crate) struct MachineQuery(pub(crate) Box<dyn FnOnce(&Machine) + Send>);
 
 impl fmt::Debug for MachineQuery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("MachineQuery")
-    }
-}
-
-impl MachineQuery {
-    pub(super) fn answer(self, machine: &Machine) {
-        match self {
-            MachineQuery::Tokens { response } => drop(response.send(machine.queries().tokens())),
-            MachineQuery::Admitted { response } => {
-                let _ = response.send(machine.queries().enrolled_keys());
-            }
-            MachineQuery::VoterOverrides { response } => {
-                let _ = response.send(machine.queries().voter_overrides());
-            }
-            MachineQuery::History { response } => drop(response.send(machine.queries().history())),
-            MachineQuery::AdmittedName { key, response } => {
-                let _ = response.send(machine.queries().admitted_name(&key));
-            }
-            MachineQuery::Call(call) => call(machine),
-        }
     }
 }
 

@@ -1,15 +1,16 @@
 //! A thread for each Raft group of which this node has a replica, except the control plane's.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Task, Workers};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_storage::{GroupLogs, SnapshotWriter};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -75,10 +76,6 @@ impl WorkerThreads {
         }
     }
 
-    fn threads(&self) -> MutexGuard<'_, BTreeMap<GroupId, WorkerThread>> {
-        self.threads.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn start_thread(&self, group: GroupId) -> WorkerThread {
         let (tasks, queue) = sync_channel(1);
         let (sender, results) = sync_channel(1);
@@ -106,7 +103,10 @@ impl WorkerThreads {
 
     /// Passes the started tasks to their threads.
     pub(super) fn dispatch(&self) {
-        self.threads().values_mut().for_each(WorkerThread::dispatch);
+        self.threads
+            .lock()
+            .values_mut()
+            .for_each(WorkerThread::dispatch);
     }
 
     /// Waits until a task or a job has run since the last call. Cancel safe.
@@ -117,7 +117,7 @@ impl WorkerThreads {
 
 impl Workers for WorkerThreads {
     fn start(&self, task: Box<Task>) {
-        let mut threads = self.threads();
+        let mut threads = self.threads.lock();
         let group = task.group();
         if !threads.contains_key(&group) {
             threads.retain(|_, thread| {
@@ -135,13 +135,14 @@ impl Workers for WorkerThreads {
     }
 
     fn has_finished(&self, group: GroupId) -> bool {
-        self.threads()
+        self.threads
+            .lock()
             .get(&group)
             .is_none_or(|thread| thread.outlet.has_finished.load(Ordering::Acquire))
     }
 
     fn take(&self, group: GroupId) -> Box<Task> {
-        let mut threads = self.threads();
+        let mut threads = self.threads.lock();
         let thread = threads
             .get_mut(&group)
             .expect("the machine has started a task");
@@ -157,11 +158,7 @@ impl Workers for WorkerThreads {
             job();
             any_finished.notify_one();
         });
-        let started = self
-            .job_threads
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .start(job);
+        let started = self.job_threads.lock().start(job);
         // Like a task without a thread.
         if let Err(unsent) = started {
             (unsent.0)();

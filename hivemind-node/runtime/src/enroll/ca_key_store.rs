@@ -2,11 +2,12 @@
 //! current and the next one.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::Arc;
 use std::{fs, io};
 
 use hivemind_core::ids::Digest256;
 use hivemind_pki::{CertificateAuthority, CertificateFileError};
+use parking_lot::{Mutex, RwLock};
 
 /// Directory of the current CA, in the data directory.
 pub(crate) const FOLDER: &str = "ca";
@@ -98,7 +99,7 @@ impl CaKeyStore {
         &self,
         ca: Arc<CertificateAuthority>,
     ) -> Result<(), CertificateFileError> {
-        let _lock = self.lock_files();
+        let _lock = self.file_lock.lock();
         self.write(ca)
     }
 
@@ -115,7 +116,7 @@ impl CaKeyStore {
         &self,
         ca: Arc<CertificateAuthority>,
     ) -> Result<(), CertificateFileError> {
-        let _lock = self.lock_files();
+        let _lock = self.file_lock.lock();
         if let Some(folder) = &self.folder {
             let folder = folder.join(NEXT);
             remove(&folder)?;
@@ -127,7 +128,7 @@ impl CaKeyStore {
 
     /// Makes the next CA the current one, and deletes the key of the previous CA.
     pub(crate) fn switch_to_next(&self) -> Result<(), CertificateFileError> {
-        let _lock = self.lock_files();
+        let _lock = self.file_lock.lock();
         let Some(next) = self.stored().next else {
             return Ok(());
         };
@@ -140,27 +141,18 @@ impl CaKeyStore {
     }
 
     pub(crate) fn clear(&self) -> Result<(), CertificateFileError> {
-        let _lock = self.lock_files();
+        let _lock = self.file_lock.lock();
         self.folder.as_deref().map(remove).transpose()?;
         self.update(|stored| *stored = Held::default());
         Ok(())
     }
 
-    fn lock_files(&self) -> MutexGuard<'_, ()> {
-        self.file_lock
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn stored(&self) -> Held {
-        self.stored
-            .read()
-            .unwrap_or_else(PoisonError::into_inner)
-            .clone()
+        self.stored.read().clone()
     }
 
     fn update(&self, update: impl FnOnce(&mut Held)) {
-        update(&mut self.stored.write().unwrap_or_else(PoisonError::into_inner));
+        update(&mut self.stored.write());
     }
 }
 

@@ -18,8 +18,8 @@ use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
-use hivemind_pki::node_keys::{Ed25519Keys, KeyError};
-use ring::rand::{SecureRandom, SystemRandom};
+use hivemind_pki::node_keys::Ed25519Keys;
+use hivemind_pki::random_bytes;
 use thiserror::Error;
 
 const PREFIX: &str = "hm1-";
@@ -133,30 +133,21 @@ impl JoinToken {
     /// voters.
     ///
     /// The token is valid only after [`JoinToken::id`] was registered in the cluster.
-    ///
-    /// # Errors
-    /// [`KeyError::NoRandomness`].
-    pub fn generate(
-        ca_fingerprint: Fingerprint,
-        addresses: &[SocketAddr],
-    ) -> Result<Self, KeyError> {
-        let mut seed = [0; 32];
-        SystemRandom::new()
-            .fill(&mut seed)
-            .map_err(|_| KeyError::NoRandomness)?;
+    pub fn generate(ca_fingerprint: Fingerprint, addresses: &[SocketAddr]) -> Self {
+        let seed: [u8; 32] = random_bytes();
         let addresses = addresses
             .iter()
             .copied()
             .take(MAX_TOKEN_ADDRESSES)
             .collect();
-        Ok(JoinToken {
+        JoinToken {
             ca_fingerprint,
             seed,
             addresses,
             other_members: Vec::new(),
             is_ephemeral: false,
             site: None,
-        })
+        }
     }
 
     pub(crate) fn into_ephemeral(self) -> Self {
@@ -418,7 +409,7 @@ mod tests {
             "10.0.0.1:6550".parse().unwrap(),
             "[2001:db8::1]:6551".parse().unwrap(),
         ];
-        JoinToken::generate(Fingerprint([7; 32]), &addresses).unwrap()
+        JoinToken::generate(Fingerprint([7; 32]), &addresses)
     }
 
     #[test]
@@ -430,7 +421,7 @@ mod tests {
             (token.ca_fingerprint(), token.addresses(), token.id())
         );
         let many = vec!["[2001:db8::1]:6551".parse().unwrap(); 9];
-        let long = JoinToken::generate(Fingerprint([7; 32]), &many).unwrap();
+        let long = JoinToken::generate(Fingerprint([7; 32]), &many);
         assert!(long.line().len() <= MAX_LINE_LENGTH);
         assert_eq!(
             JoinToken::parse(&long.line()).unwrap().addresses().len(),

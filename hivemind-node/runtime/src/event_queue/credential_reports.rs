@@ -17,7 +17,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(3);
 
 /// Ends only if the node has stopped.
 pub(super) async fn report_credentials(node: &NodeHandle) {
-    let stored: Vec<_> = node.queues.regions().values().cloned().collect();
+    let stored: Vec<_> = node.queues.regions.lock().values().cloned().collect();
     for queue in stored {
         // The sender of the queue shows an error as a problem.
         let found = queue

@@ -15,7 +15,7 @@ mod store;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use std::{fs, io};
 
@@ -31,6 +31,7 @@ use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
@@ -83,10 +84,6 @@ impl Queues {
             is_closed: Arc::default(),
             tasks: tasks.clone(),
         }
-    }
-
-    fn regions(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Arc<RegionQueue>>> {
-        self.regions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -141,7 +138,7 @@ impl<'a> EventQueue<'a> {
             }
         }
         // A host that has a queue replaces the report anyway.
-        let may_inherit = may_have_predecessor && queues.regions().is_empty();
+        let may_inherit = may_have_predecessor && queues.regions.lock().is_empty();
         let state = (self.node.clone(), queues.lengths.subscribe(), may_inherit);
         queues.tasks.supervise(
             self.node,
@@ -158,7 +155,7 @@ impl<'a> EventQueue<'a> {
             disk_budget,
             ..
         } = self.node;
-        let mut regions = queues.regions();
+        let mut regions = queues.regions.lock();
         Arc::clone(regions.entry(Arc::clone(region)).or_insert_with(|| {
             let folder = storage.folder.join(&**region);
             let queue = Arc::new(RegionQueue::new(
@@ -180,7 +177,7 @@ impl<'a> EventQueue<'a> {
     }
 
     fn all_queues(self) -> Vec<Arc<RegionQueue>> {
-        self.node.queues.regions().values().cloned().collect()
+        self.node.queues.regions.lock().values().cloned().collect()
     }
 
     /// See [`RegionClient::queue`].

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hivemind_client::ClientError;
 use hivemind_client::internal::QueueLength;
 use hivemind_core::problem::ProblemKind;
 use hivemind_storage::DiskBudget;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 
@@ -75,7 +76,7 @@ impl RegionQueue {
     }
 
     fn with_store<T>(&self, action: impl FnOnce(&mut Store) -> io::Result<T>) -> io::Result<T> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         if state.is_closed {
             return Err(io::Error::other("the node has stopped"));
         }
@@ -92,7 +93,7 @@ impl RegionQueue {
     /// Waits for the present use, and refuses later ones. Then another node can open the directory.
     pub(super) async fn close(self: Arc<Self>) {
         let close = move || {
-            *self.state.lock().unwrap_or_else(PoisonError::into_inner) = State {
+            *self.state.lock() = State {
                 store: None,
                 is_closed: true,
             }

@@ -8,7 +8,6 @@ use hivemind_core::machine::{
 };
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
-use tokio::sync::oneshot;
 
 use super::{NodeHandle, ReadError};
 use crate::driver::Request;
@@ -18,16 +17,11 @@ use crate::driver::Request;
 impl NodeHandle {
     /// Passes an input that has an [`InputAnswer`] to the state machine.
     pub(crate) async fn answer_to(&self, input: MachineInput) -> Result<InputAnswer, ReadError> {
-        let (response, received) = oneshot::channel();
-        let sent = self
-            .requests
-            .send(Request::Ask {
-                input: Box::new(input),
-                response,
-            })
-            .await;
-        sent.map_err(|_| ReadError::Stopped)?;
-        received.await.ok().flatten().ok_or(ReadError::Stopped)
+        let input = Box::new(input);
+        let answer = self
+            .ask(|response| Request::Ask { input, response })
+            .await?;
+        answer.ok_or(ReadError::Stopped)
     }
 
     /// See [`MachineInput::StartSurvey`].

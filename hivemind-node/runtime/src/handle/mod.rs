@@ -136,13 +136,10 @@ impl NodeHandle {
     /// [`NodePublishError`].
     pub async fn publish(&self, sections: impl IntoSections) -> Result<Seq, NodePublishError> {
         let sections = sections.into_sections()?;
-        let (response, received) = oneshot::channel();
-        let sent = self
-            .requests
-            .send(Request::Publish { sections, response })
+        let published = self
+            .ask(|response| Request::Publish { sections, response })
             .await;
-        sent.map_err(|_| NodePublishError::Stopped)?;
-        Ok(received.await.map_err(|_| NodePublishError::Stopped)??)
+        Ok(published.map_err(|_| NodePublishError::Stopped)??)
     }
 
     /// Waits until the view includes everything that was committed before this call. A
@@ -151,13 +148,8 @@ impl NodeHandle {
     /// # Errors
     /// [`ReadError`].
     pub async fn read(&self) -> Result<Position, ReadError> {
-        let (response, received) = oneshot::channel();
-        let sent = self.requests.send(Request::Read { response }).await;
-        sent.map_err(|_| ReadError::Stopped)?;
-        received
-            .await
-            .map_err(|_| ReadError::Stopped)?
-            .ok_or(ReadError::Unavailable)
+        let position = self.ask(|response| Request::Read { response }).await?;
+        position.ok_or(ReadError::Unavailable)
     }
 
     /// Subscribes to the events that the node applies from now on.
@@ -233,12 +225,9 @@ impl NodeHandle {
 
     /// The lasting problems of the whole cluster, with their causes. `None` if the node has stopped.
     pub async fn problem_list(&self) -> Option<ProblemList> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::ListProblems { response })
+        self.ask(|response| Request::ListProblems { response })
             .await
-            .ok()?;
-        received.await.ok()
+            .ok()
     }
 
     /// Replaces the problems from one source.
@@ -272,12 +261,8 @@ impl NodeHandle {
 
     /// Whether a majority confirms that this node has all acknowledged changes of a group.
     pub(crate) async fn confirm_copy(&self, group: GroupId) -> Result<bool, ReadError> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::ReadGroup { group, response })
+        self.ask(|response| Request::ReadGroup { group, response })
             .await
-            .map_err(|_| ReadError::Stopped)?;
-        received.await.map_err(|_| ReadError::Stopped)
     }
 
     /// The snapshot of a region and its files, if this node has a replica, and a majority of the
@@ -359,17 +344,12 @@ impl NodeHandle {
         question: RunQuestion,
         credential: Option<PresentedSecret>,
     ) -> RunResponse {
-        let (response, received) = oneshot::channel();
-        // If the node has stopped, the channel of the response is closed too.
-        let _ = self
-            .requests
-            .send(Request::AskAboutRuns {
-                question,
-                credential,
-                response,
-            })
-            .await;
-        received
+        let request = |response| Request::AskAboutRuns {
+            question,
+            credential,
+            response,
+        };
+        self.ask(request)
             .await
             .unwrap_or(RunResponse::Failed(QuestionError::NoAnswer))
     }
@@ -387,19 +367,11 @@ impl NodeHandle {
     /// Proposes an operation to the control plane, through another voter if one does not respond.
     /// It is applied at most once.
     pub async fn propose(&self, operation: ControlOperation) -> Outcome {
-        let (response, received) = oneshot::channel();
-        if self
-            .requests
-            .send(Request::Propose {
-                operation: Box::new(operation),
-                response,
-            })
-            .await
-            .is_err()
-        {
-            return Outcome::OutcomeUnknown;
-        }
-        received.await.unwrap_or(Outcome::OutcomeUnknown)
+        let request = |response| Request::Propose {
+            operation: Box::new(operation),
+            response,
+        };
+        self.ask(request).await.unwrap_or(Outcome::OutcomeUnknown)
     }
 
     /// Proposes a command to a Raft group of
@@ -418,17 +390,13 @@ impl NodeHandle {
         command: GroupRequest,
         retries_unknown: bool,
     ) -> GroupOutcome {
-        let (response, received) = oneshot::channel();
-        let request = Request::ProposeToGroup {
+        let request = |response| Request::ProposeToGroup {
             group,
             command,
             retries_unknown,
             response,
         };
-        if self.requests.send(request).await.is_err() {
-            return GroupOutcome::Unknown;
-        }
-        received.await.unwrap_or(GroupOutcome::Unknown)
+        self.ask(request).await.unwrap_or(GroupOutcome::Unknown)
     }
 
     /// Asks about the data of such a group, on a voter if this node has no replica. `None`: no
@@ -439,44 +407,27 @@ impl NodeHandle {
         query: GroupRequest,
         is_linearizable: bool,
     ) -> Option<Bytes> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::QueryGroup {
-                group,
-                query,
-                is_linearizable,
-                response,
-            })
-            .await
-            .ok()?;
-        received.await.ok()?
+        let request = |response| Request::QueryGroup {
+            group,
+            query,
+            is_linearizable,
+            response,
+        };
+        self.ask(request).await.ok()?
     }
 
     /// Waits until all voters have applied the events up to `index`, so that a change of
     /// permissions is in effect for all records. Returns the voters that have not confirmed it
     /// after three seconds.
     pub async fn confirm_at_voters(&self, index: Index) -> Vec<NodeId> {
-        let (response, received) = oneshot::channel();
-        if self
-            .requests
-            .send(Request::ConfirmAtVoters { index, response })
-            .await
-            .is_err()
-        {
-            return Vec::new();
-        }
-        received.await.unwrap_or_default()
+        let request = |response| Request::ConfirmAtVoters { index, response };
+        self.ask(request).await.unwrap_or_default()
     }
 
     /// The current data of such a group: everything that was committed before this call. `None` if
     /// this node has no replica, or if the group has no quorum.
     pub async fn read_group<D: ReplicatedData>(&self, group: GroupId) -> Option<D> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::ReadGroup { group, response })
-            .await
-            .ok()?;
-        if !received.await.ok()? {
+        if !self.confirm_copy(group).await.ok()? {
             return None;
         }
         self.query(move |machine| machine.group_data::<D>(group).cloned())
@@ -509,12 +460,20 @@ impl NodeHandle {
         &self,
         read: impl FnOnce(&Machine) -> T + Send + 'static,
     ) -> Result<T, ReadError> {
+        self.ask(|response| {
+            let query = move |machine: &Machine| drop(response.send(read(machine)));
+            Request::Query(MachineQuery(Box::new(query)))
+        })
+        .await
+    }
+
+    /// Sends a request to the driver, and waits for its response.
+    pub(crate) async fn ask<T>(
+        &self,
+        request: impl FnOnce(oneshot::Sender<T>) -> Request,
+    ) -> Result<T, ReadError> {
         let (response, received) = oneshot::channel();
-        let query = move |machine: &Machine| drop(response.send(read(machine)));
-        let sent = self
-            .requests
-            .send(Request::Query(MachineQuery::Call(Box::new(query))))
-            .await;
+        let sent = self.requests.send(request(response)).await;
         sent.map_err(|_| ReadError::Stopped)?;
         received.await.map_err(|_| ReadError::Stopped)
     }
@@ -549,48 +508,28 @@ impl NodeHandle {
 
     /// The join tokens. `None` if this node is not a voter or has stopped.
     pub async fn tokens(&self) -> Option<Vec<TokenInfo>> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::Query(MachineQuery::Tokens { response }))
-            .await
-            .ok()?;
-        received.await.ok()?
+        let read = |machine: &Machine| machine.queries().tokens();
+        self.query(read).await.ok()?
     }
 
     /// All hosts that were admitted, members or not. `None` if this node is not a voter or has
     /// stopped.
     pub async fn admitted(&self) -> Option<Vec<EnrolledKey>> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::Query(MachineQuery::Admitted { response }))
-            .await
-            .ok()?;
-        received.await.ok()?
+        let read = |machine: &Machine| machine.queries().enrolled_keys();
+        self.query(read).await.ok()?
     }
 
     /// The operators' decisions about which members vote. `None` if this node is not a voter or has
     /// stopped.
     pub async fn voter_overrides(&self) -> Option<Vec<(NodeId, VoterOverride)>> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::Query(MachineQuery::VoterOverrides { response }))
-            .await
-            .ok()?;
-        received.await.ok()?
+        let read = |machine: &Machine| machine.queries().voter_overrides();
+        self.query(read).await.ok()?
     }
 
     /// The last events that this node keeps, oldest first. Empty if the node has stopped.
     pub async fn history(&self) -> Vec<LogEvent> {
-        let (response, received) = oneshot::channel();
-        if self
-            .requests
-            .send(Request::Query(MachineQuery::History { response }))
-            .await
-            .is_err()
-        {
-            return Vec::new();
-        }
-        received.await.unwrap_or_default()
+        let read = |machine: &Machine| machine.queries().history();
+        self.query(read).await.unwrap_or_default()
     }
 
     /// The current wall time.
@@ -600,12 +539,8 @@ impl NodeHandle {
 
     /// The name under which a key was admitted. Only voters know all admitted keys.
     pub async fn admitted_name(&self, key: PublicKey) -> Option<NodeName> {
-        let (response, received) = oneshot::channel();
-        self.requests
-            .send(Request::Query(MachineQuery::AdmittedName { key, response }))
-            .await
-            .ok()?;
-        received.await.ok()?
+        let read = move |machine: &Machine| machine.queries().admitted_name(&key);
+        self.query(read).await.ok()?
     }
 
     /// Subscribes to the node's reports, which it also logs.

@@ -2,12 +2,13 @@
 //! one and for 10,000 of them.
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use hivemind_client::ClientError;
 use hivemind_client::internal::{Page, Reply};
 use hivemind_core::ids::GroupId;
 use hivemind_core::regions::Revision;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 /// A recovery skips at least this many revisions.
@@ -64,7 +65,7 @@ impl SharedWaits {
 
     /// The wait whose response has all that follows `position`. `None` if the present one is ahead.
     fn join(&self, key: Key, position: Revision) -> Option<Arc<Wait>> {
-        let mut waits = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waits = self.0.lock();
         if let Some(wait) = waits
             .get(&key)
             .and_then(Weak::upgrade)
@@ -101,7 +102,7 @@ mod tests {
         let waits = SharedWaits::default();
         let asked = Mutex::new(Vec::new());
         let ask = async |from: Revision| {
-            asked.lock().unwrap().push(from.0);
+            asked.lock().push(from.0);
             tokio::task::yield_now().await;
             let record = |revision| {
                 let subject = Subject::new("a").unwrap();
@@ -141,7 +142,7 @@ mod tests {
             other => panic!("{other:?}"),
         };
         let got = tokio::join!(biased; watcher(5), watcher(7), watcher(3));
-        (asked.lock().unwrap().clone(), got.into())
+        (asked.lock().clone(), got.into())
     }
 
     #[tokio::test]

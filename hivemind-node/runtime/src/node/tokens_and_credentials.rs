@@ -16,8 +16,7 @@ use hivemind_core::wire::grants::Grants;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
-use hivemind_pki::node_keys::KeyError;
-use ring::rand::{SecureRandom, SystemRandom};
+use hivemind_pki::random_bytes;
 use thiserror::Error;
 use tokio::time::timeout;
 
@@ -89,9 +88,6 @@ impl JoinTokenRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum SecretCreationError {
-    /// The system provided no randomness. Nothing changed.
-    #[error(transparent)]
-    Key(#[from] KeyError),
     /// The node is not a member yet. Nothing changed.
     #[error("this node is not a member yet; try again when it is")]
     NotAMember,
@@ -116,18 +112,9 @@ pub struct CredentialSecret(String);
 
 impl CredentialSecret {
     /// A random secret, which no credential has yet.
-    ///
-    /// # Errors
-    /// The system provided no randomness.
-    pub fn generate() -> Result<Self, KeyError> {
-        let mut secret = [0; 32];
-        SystemRandom::new()
-            .fill(&mut secret)
-            .map_err(|_| KeyError::NoRandomness)?;
-        Ok(CredentialSecret(format!(
-            "{PREFIX}{}",
-            BASE64URL_NOPAD.encode(&secret)
-        )))
+    pub fn generate() -> Self {
+        let secret: [u8; 32] = random_bytes();
+        CredentialSecret(format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&secret)))
     }
 
     /// The secret as text. Never log it.
@@ -163,19 +150,15 @@ pub struct NewCredential {
 }
 
 impl NewCredential {
-    fn generate(adopted: Option<&str>) -> Result<Self, KeyError> {
+    fn generate(adopted: Option<&str>) -> Self {
         let secret = match adopted {
             Some(secret) => CredentialSecret(secret.to_owned()),
-            None => CredentialSecret::generate()?,
+            None => CredentialSecret::generate(),
         };
-        let mut number = [0; 8];
-        SystemRandom::new()
-            .fill(&mut number)
-            .map_err(|_| KeyError::NoRandomness)?;
-        Ok(NewCredential {
-            id: CredentialId(u64::from_be_bytes(number)),
+        NewCredential {
+            id: CredentialId(u64::from_be_bytes(random_bytes())),
             secret,
-        })
+        }
     }
 
     fn hash(&self) -> Digest256 {
@@ -291,7 +274,7 @@ impl NodeHandle {
             .chain(voter_addresses(&view))
             .take(MAX_TOKEN_ADDRESSES)
             .collect();
-        Ok(JoinToken::generate(authority, &addresses)?)
+        Ok(JoinToken::generate(authority, &addresses))
     }
 
     /// Creates an API credential. Show its secret once; the cluster stores only its hash.
@@ -321,7 +304,7 @@ impl NodeHandle {
         ttl: Option<Duration>,
         adopted: Option<&str>,
     ) -> Result<NewCredential, SecretCreationError> {
-        let created = NewCredential::generate(adopted)?;
+        let created = NewCredential::generate(adopted);
         let id = created.id;
         let Some(ttl) = ttl else {
             let credential = Credential {
@@ -404,7 +387,7 @@ impl NodeHandle {
     ) -> Result<NewCredential, SecretCreationError> {
         let rotated = NewCredential {
             id,
-            secret: CredentialSecret::generate()?,
+            secret: CredentialSecret::generate(),
         };
         self.propose_creation(ControlOperation::RotateCredential {
             id,
@@ -460,7 +443,7 @@ pub async fn issue_credential_by(
     adopted: Option<&str>,
     issue: impl FnOnce(CredentialId, Digest256) -> ControlOperation,
 ) -> Result<NewCredential, SecretCreationError> {
-    let created = NewCredential::generate(adopted)?;
+    let created = NewCredential::generate(adopted);
     node.propose_creation(issue(created.id, created.hash()))
         .await?;
     Ok(created)

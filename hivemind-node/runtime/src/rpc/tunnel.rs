@@ -9,13 +9,14 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::ops::RangeInclusive;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use hivemind_core::ids::PublicKey;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_transport::{extended_timeout, round_trip};
+use parking_lot::Mutex;
 use quinn::{Connection, RecvStream, SendStream, VarInt};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -69,12 +70,8 @@ struct TunnelEnds {
 }
 
 impl Tunnels {
-    fn lock(&self) -> MutexGuard<'_, TunnelEnds> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn dial_lock(&self, address: SocketAddr) -> Arc<tokio::sync::Mutex<()>> {
-        let dialing = &mut self.lock().dialing;
+        let dialing = &mut self.0.lock().dialing;
         dialing.retain(|_, lock| lock.strong_count() > 0);
         let lock = dialing
             .get(&address)
@@ -91,13 +88,13 @@ impl NodeHandle {
     /// receiver, they are refused.
     pub fn accept_tunnels(&self) -> mpsc::Receiver<Tunnel> {
         let (sender, tunnels) = mpsc::channel(QUEUE);
-        self.tunnels.lock().server = Some(sender);
+        self.tunnels.0.lock().server = Some(sender);
         tunnels
     }
 
     /// The key of the member that has opened the tunnels with this [`Tunnel::peer`].
     pub fn tunnel_client(&self, peer: SocketAddr) -> Option<PublicKey> {
-        self.tunnels.lock().clients.get(&peer).copied()
+        self.tunnels.0.lock().clients.get(&peer).copied()
     }
 
     /// Opens a tunnel to the first of these members that accepts one. Those to which this node has
@@ -138,7 +135,7 @@ pub async fn try_open_tunnel(
     members: &[&MemberInfo],
     attempts: usize,
 ) -> Result<Tunnel, Vec<RpcError>> {
-    let mut kept = node.tunnels.lock().connections.clone();
+    let mut kept = node.tunnels.0.lock().connections.clone();
     kept.retain(|(key, _)| members.iter().any(|member| member.key == *key));
     for (_, connection) in &kept {
         match within(open_timeout(connection), open(connection)).await {
@@ -149,6 +146,7 @@ pub async fn try_open_tunnel(
             }
         }
         node.tunnels
+            .0
             .lock()
             .connections
             .retain(|(_, other)| other.stable_id() != connection.stable_id());
@@ -182,7 +180,7 @@ async fn dial_or_share(
     let turn = timeout(patience, lock.lock())
         .await
         .map_err(|_elapsed| Cause::ConnectTimeout)?;
-    let kept = node.tunnels.lock().connections.clone();
+    let kept = node.tunnels.0.lock().connections.clone();
     if let Some((_, connection)) = kept.iter().find(|(key, _)| *key == member.key) {
         drop(turn);
         return within(open_timeout(connection), open(connection)).await;
@@ -220,7 +218,7 @@ fn keep_connection(node: &NodeHandle, key: PublicKey, connection: Connection) {
     let is_voter = node
         .view()
         .is_some_and(|view| view.cluster_state.is_voter(view.node));
-    let connections = &mut node.tunnels.lock().connections;
+    let connections = &mut node.tunnels.0.lock().connections;
     connections.insert(0, (key, connection));
     connections.truncate(if is_voter {
         KEPT_CONNECTIONS_OF_VOTER
@@ -255,7 +253,7 @@ pub(crate) async fn accept_tunnels(
 ) {
     connection.set_receive_window(VarInt::from_u32(RECEIVE_WINDOW));
     let peer = connection.remote_address();
-    node.tunnels.lock().clients.insert(peer, key);
+    node.tunnels.0.lock().clients.insert(peer, key);
     tokio::select! {
         biased;
         _ = node.wait_for_view(|view| view.cluster_state.member_by_key(&key).is_none()) => {}
@@ -265,7 +263,7 @@ pub(crate) async fn accept_tunnels(
             }
         }
     }
-    node.tunnels.lock().clients.remove(&peer);
+    node.tunnels.0.lock().clients.remove(&peer);
 }
 
 async fn accept(
@@ -280,7 +278,7 @@ async fn accept(
         let wanted = u32::try_from(2 * Arc::strong_count(&count)).unwrap_or(u32::MAX);
         let limit = wanted.clamp(*STREAMS.start(), *STREAMS.end());
         connection.set_max_concurrent_bi_streams(VarInt::from_u32(limit));
-        let Some(server) = node.tunnels.lock().server.clone() else {
+        let Some(server) = node.tunnels.0.lock().server.clone() else {
             return Ok(());
         };
         let Ok(permit) = server.reserve().await else {

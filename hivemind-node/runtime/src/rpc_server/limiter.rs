@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::net::{FairSlotPool, PoolSlot, source_network};
 use hivemind_core::ids::PublicKey;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// Maximum number of concurrent connections of members, and the same number of other clients. So
@@ -78,7 +79,7 @@ impl ConnectionLimiter {
 
     /// Counts a connection. Returns `false` if the source has reached its limit.
     fn count(&self, source: ConnectionSource, now: Instant) -> bool {
-        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut counts = self.counts.lock();
         if counts.len() >= MAX_SOURCES && !counts.contains_key(&source) {
             let oldest = counts
                 .iter()
@@ -176,6 +177,6 @@ mod tests {
         assert!(
             (0..2 * MAX_SOURCES).all(|number| limiter.try_acquire(numbered(number), now).is_some())
         );
-        assert_eq!(limiter.counts.lock().unwrap().len(), MAX_SOURCES);
+        assert_eq!(limiter.counts.lock().len(), MAX_SOURCES);
     }
 }

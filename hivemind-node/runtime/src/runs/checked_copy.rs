@@ -14,11 +14,10 @@ use std::path::{Path, PathBuf};
 
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::RunFile;
+use hivemind_pki::random_bytes;
 use hivemind_storage::{DiskBudget, DiskUse};
 use rustix::fs::{Mode, OFlags};
 use thiserror::Error;
-
-use super::signing_key::random_bytes;
 
 /// Other users cannot enter the directory of the executor, so their copies are here. Unlike `/tmp`,
 /// it is on a disk.

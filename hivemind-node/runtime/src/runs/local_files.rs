@@ -9,8 +9,8 @@ use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{DirBuilderExt as _, FileExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
 use hivemind_base::atomic_file;
@@ -20,6 +20,7 @@ use hivemind_core::wire::run::{MAX_REQUEST_BYTES, RunFile};
 use hivemind_core::wire::run_order::Order;
 use hivemind_records::Piece;
 use hivemind_storage::{DiskBudget, DiskUse};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 
@@ -36,7 +37,7 @@ pub(crate) struct RunFiles(Arc<Mutex<BTreeMap<u128, Arc<LocalFile>>>>);
 
 impl RunFiles {
     pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<u128, Arc<LocalFile>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn get(&self, nonce: u128) -> Option<Arc<LocalFile>> {

@@ -12,7 +12,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::wire::run::{RunRequest, RunSpec, SignedRun};
 use hivemind_core::wire::target_tree::TargetTree;
 use hivemind_pki::node_keys::Ed25519Keys;
-use ring::rand::{SecureRandom as _, SystemRandom};
+use hivemind_pki::random_bytes;
 use thiserror::Error;
 
 /// The start of the text. The public key has none, so a secret key cannot be mistaken for it.
@@ -26,14 +26,6 @@ pub struct SigningKey([u8; 32]);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("this is not a signing key; `hivemind signing-key` creates one")]
 pub struct SigningKeyError;
-
-pub(super) fn random_bytes<const N: usize>() -> [u8; N] {
-    let mut bytes = [0; N];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .expect("Linux has random numbers");
-    bytes
-}
 
 impl SigningKey {
     /// A new random key.

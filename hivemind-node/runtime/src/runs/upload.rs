@@ -10,11 +10,10 @@ use hivemind_client::internal::{AttemptError, RetryPolicy, invalid_argument, tra
 use hivemind_core::ids::Digest256;
 use hivemind_core::keys::Hasher;
 use hivemind_core::wire::run::RunFile;
+use hivemind_pki::random_bytes;
 use hivemind_records::{ChunkSize, FileRefusal, Piece, Refusal};
 use tokio::fs::{self, File};
 use tokio::io::AsyncReadExt as _;
-
-use super::signing_key::random_bytes;
 
 /// An upload outlasts an election, or the restart of its node.
 const RETRIES: RetryPolicy = RetryPolicy::lasting(Duration::from_secs(60)).waiting_for_node();

@@ -4,20 +4,18 @@
 //! Clones of a cell share one state. The first cell that changes or encodes it gets a real clone. A
 //! cell that comes from a snapshot keeps the bytes until its state is needed. The group does both
 //! in advance, [as a job](StateCell::preparation).
+//!
+//! A panic leaves nothing half done that is used again: a query changes nothing, and a replica
+//! stops after one in a command.
 
 use std::panic::resume_unwind;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_types::caught_panic::catch_panic;
+use parking_lot::Mutex;
 
 use super::StateMachine;
-
-/// A panic leaves nothing half done that is used again: a query changes nothing, and a replica
-/// stops after one in a command.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Continues a panic of the application, which was printed already.
 fn unwind(message: String) -> ! {
@@ -31,7 +29,7 @@ struct State<M: StateMachine>(Mutex<Result<M, String>>);
 impl<M: StateMachine> Drop for State<M> {
     /// Freeing a large state takes long, and the application's `drop` may panic.
     fn drop(&mut self) {
-        let state = std::mem::replace(&mut *lock(&self.0), Err(String::new()));
+        let state = std::mem::replace(&mut *self.0.lock(), Err(String::new()));
         let thread = std::thread::Builder::new().name("state-drop".to_owned());
         // Not supervised: nothing depends on it. Without a thread, the state is dropped here.
         let _detached = catch_panic(|| thread.spawn(move || drop(state)));
@@ -75,7 +73,7 @@ struct Slot<M: StateMachine>(Mutex<Content<M>>);
 
 impl<M: StateMachine> Slot<M> {
     fn decoded(&self) -> Result<Arc<State<M>>, String> {
-        let snapshot = match &*lock(&self.0) {
+        let snapshot = match &*self.0.lock() {
             Content::Decoded { state, .. } => return Ok(Arc::clone(state)),
             Content::Encoded(snapshot) => snapshot.clone(),
         };
@@ -83,7 +81,7 @@ impl<M: StateMachine> Slot<M> {
             .map_err(|message| format!("its `restore` panicked: {message}"))?;
         let state =
             restored.ok_or("its `restore` refuses the snapshot, which another version of the program may have written")?;
-        *lock(&self.0) = Content::new(state);
+        *self.0.lock() = Content::new(state);
         self.decoded()
     }
 
@@ -91,8 +89,8 @@ impl<M: StateMachine> Slot<M> {
     fn exclusive(&self, without_clone: WithoutClone) -> Result<Arc<State<M>>, String> {
         let shared = self.decoded()?;
         // Of two cells that get here at once, the second one finds the state to be its own.
-        let mut state = lock(&shared.0);
-        let is_exclusive = lock(&self.0).is_exclusive();
+        let mut state = shared.0.lock();
+        let is_exclusive = self.0.lock().is_exclusive();
         if !is_exclusive {
             let own = match (catch_panic(|| (*state).clone()), without_clone) {
                 (Ok(clone), _) => clone,
@@ -101,7 +99,7 @@ impl<M: StateMachine> Slot<M> {
                     std::mem::replace(&mut *state, Err(message))
                 }
             };
-            *lock(&self.0) = Content::new(own?);
+            *self.0.lock() = Content::new(own?);
         }
         self.decoded()
     }
@@ -117,7 +115,7 @@ pub(super) struct StateCell<M: StateMachine> {
 
 impl<M: StateMachine> Clone for StateCell<M> {
     fn clone(&self) -> Self {
-        StateCell::with(lock(&self.slot.0).clone(), self.first_snapshot.clone())
+        StateCell::with(self.slot.0.lock().clone(), self.first_snapshot.clone())
     }
 }
 
@@ -143,7 +141,7 @@ impl<M: StateMachine> StateCell<M> {
     /// The restore or clone that the next change needs. Only for the cell of a replica, which must
     /// not change until the work has ended.
     pub(super) fn preparation(&self) -> Option<Box<dyn FnOnce() -> Result<(), String> + Send>> {
-        if lock(&self.slot.0).is_exclusive() {
+        if self.slot.0.lock().is_exclusive() {
             return None;
         }
         let slot = Arc::clone(&self.slot);
@@ -162,7 +160,7 @@ impl<M: StateMachine> StateCell<M> {
     }
 
     pub(super) fn append_snapshot(&self, bytes: &mut Vec<u8>) {
-        let known = match &*lock(&self.slot.0) {
+        let known = match &*self.slot.0.lock() {
             Content::Encoded(snapshot) => Some(snapshot.clone()),
             Content::Decoded { .. } => self.first_snapshot.clone(),
         };
@@ -182,7 +180,7 @@ fn call<M: StateMachine, T>(
     function: impl FnOnce(&mut M) -> T,
 ) -> T {
     let state = state.unwrap_or_else(|message| unwind(message));
-    match &mut *lock(&state.0) {
+    match &mut *state.0.lock() {
         Ok(state) => function(state),
         Err(message) => unwind(message.clone()),
     }

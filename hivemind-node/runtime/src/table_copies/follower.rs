@@ -55,7 +55,7 @@ impl TableCopies {
             let (stored, states) =
                 database_thread::run(move || StoredCopies::open(&folder, budget, cluster, now))
                     .await;
-            let mut entries = self.entries();
+            let mut entries = self.entries.lock();
             for (id, state) in states {
                 let entry = entries.tables.entry(id.clone()).or_default();
                 entry.copy = Some(state.copy);
@@ -68,7 +68,7 @@ impl TableCopies {
             self.tasks
                 .spawn(Saver::new(self.clone(), stored).run_supervised(node.clone()));
         }
-        let ids: Vec<TableId> = self.entries().tables.keys().cloned().collect();
+        let ids: Vec<TableId> = self.entries.lock().tables.keys().cloned().collect();
         for id in ids {
             self.doubt(node, &id.region);
             self.start_follower(id, node);
@@ -93,7 +93,7 @@ impl TableCopies {
             region: Arc::clone(region),
             table: stream.clone(),
         };
-        let mut entries = self.entries();
+        let mut entries = self.entries.lock();
         entries.counter += 1;
         let counter = entries.counter;
         let is_new = !entries.tables.contains_key(&id);
@@ -109,7 +109,7 @@ impl TableCopies {
     }
 
     fn start_follower(&self, id: TableId, node: &NodeHandle) {
-        let mut entries = self.entries();
+        let mut entries = self.entries.lock();
         entries.counter += 1;
         let number = entries.counter;
         let entry = entries.tables.entry(id.clone()).or_insert_with(|| Entry {
@@ -177,7 +177,7 @@ impl Follower {
             id.table, id.region
         ));
         let not_needed = || async {
-            let is_followed = copies.entries().followed(&id, number).is_some();
+            let is_followed = copies.entries.lock().followed(&id, number).is_some();
             if is_followed {
                 node.stopping().await;
             }
@@ -227,7 +227,7 @@ impl Follower {
     /// Removes the cache. Returns whether the node still needs one.
     fn give_up(&mut self) -> bool {
         self.next_copy = None;
-        let mut entries = self.copies.entries();
+        let mut entries = self.copies.entries.lock();
         let Some(entry) = entries.followed(&self.id, self.number) else {
             return false;
         };
@@ -321,7 +321,8 @@ impl Follower {
                     forks.on_outage();
                     let contact = self
                         .copies
-                        .entries()
+                        .entries
+                        .lock()
                         .followed(&self.id, self.number)
                         .map(|entry| entry.contact = Contact::Lost);
                     self.copies.doubt(&self.node, &self.id.region);
@@ -380,7 +381,8 @@ impl Follower {
     /// Whether the node needs the cache also if it is a voter.
     fn is_kept(&self) -> bool {
         self.copies
-            .entries()
+            .entries
+            .lock()
             .followed(&self.id, self.number)
             .is_some_and(|entry| entry.subscriber.is_some())
     }
@@ -389,7 +391,7 @@ impl Follower {
     /// keys first. The cache serves meanwhile.
     fn start_watcher(&mut self, wanted: &Subscription, view: &View) -> TableWatcher {
         self.next_copy = None;
-        let mut entries = self.copies.entries();
+        let mut entries = self.copies.entries.lock();
         let entry = entries.followed(&self.id, self.number).filter(|entry| {
             // A cache from the disk may have writes that the voters have lost, and its revision
             // proves that only until they reach it again. A ship saves its link all the same.
@@ -426,7 +428,7 @@ impl Follower {
         if received.has_gap {
             self.next_copy = Some(TableCopy::new(self.id.table.clone()));
         }
-        let mut entries = self.copies.entries();
+        let mut entries = self.copies.entries.lock();
         entries.counter += 1;
         let counter = entries.counter;
         let entry = entries

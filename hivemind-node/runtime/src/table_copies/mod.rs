@@ -17,7 +17,7 @@ mod silence;
 mod stored_copies;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hivemind_base::supervisor::TaskTracker;
@@ -30,6 +30,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::RemoteServices;
+use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -253,16 +254,12 @@ impl TableCopies {
     /// [`TableCopies::load`]. Returns each new state.
     pub(crate) fn keep_instances(&self) -> watch::Receiver<KeptTable> {
         let id = TableId::registry();
-        let mut entries = self.entries();
+        let mut entries = self.entries.lock();
         let entry = entries.tables.entry(id).or_default();
         let subscriber = entry
             .subscriber
             .get_or_insert_with(|| watch::Sender::new(KeptTable::Awaited));
         subscriber.subscribe()
-    }
-
-    fn entries(&self) -> MutexGuard<'_, Entries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The keys of a table that the setting allows. It does not apply to the registry.
@@ -277,7 +274,7 @@ impl TableCopies {
 
     /// The keys of a table that the node wants now.
     fn wanted_keys(&self, id: &TableId, view: &View) -> CopyPrefixes {
-        let entries = self.entries();
+        let entries = self.entries.lock();
         let Some(entry) = entries
             .tables
             .get(id)
@@ -304,7 +301,8 @@ impl TableCopies {
 
     /// The cache of the registry, with the keys that it has.
     pub(crate) fn registry(&self) -> Option<TableCopy> {
-        self.entries()
+        self.entries
+            .lock()
             .tables
             .get(&TableId::registry())?
             .copy
@@ -318,7 +316,8 @@ impl TableCopies {
     }
 
     pub(crate) fn has_copy(&self, region: &Arc<str>, table: &StreamName) -> bool {
-        self.entries()
+        self.entries
+            .lock()
             .tables
             .get(&TableId {
                 region: Arc::clone(region),
@@ -338,7 +337,8 @@ impl TableCopies {
             table: stream.clone(),
         };
         let copied = self
-            .entries()
+            .entries
+            .lock()
             .tables
             .get(&id)
             .filter(|entry| entry.copy.is_some())?
@@ -368,7 +368,8 @@ impl TableCopies {
     /// Checks whether the voters are silent, if caches could serve in their place.
     fn doubt(&self, node: &NodeHandle, region: &Arc<str>) {
         let has_copies = self
-            .entries()
+            .entries
+            .lock()
             .tables
             .iter()
             .any(|(id, entry)| id.region == *region && entry.copy.is_some());
@@ -403,7 +404,7 @@ impl TableCopies {
             table: stream.clone(),
         };
         let (copy, stale_since) = {
-            let entries = self.entries();
+            let entries = self.entries.lock();
             let entry = entries.tables.get(&id)?;
             let stale_since = self.stale_since(&id, entry);
             let is_offline = is_last_resort || stale_since.is_some();
@@ -451,7 +452,7 @@ impl TableCopies {
             region: Arc::clone(region),
             table: stream.clone(),
         };
-        let mut changed = self.entries().tables.get(&id)?.changed.subscribe();
+        let mut changed = self.entries.lock().tables.get(&id)?.changed.subscribe();
         let mut from = *from;
         let deadline = Instant::now() + MAX_WAIT;
         loop {
@@ -485,7 +486,7 @@ impl TableCopies {
 
     /// The state of all caches.
     pub(crate) fn statuses(&self) -> Vec<CopyStatus> {
-        let entries = self.entries();
+        let entries = self.entries.lock();
         let status = |(id, entry): (&TableId, &Entry)| {
             let copy = entry.copy.as_ref()?;
             let region = Arc::clone(&id.region);

@@ -1,10 +1,11 @@
 //! The task that writes the caches to the disk. It saves their newest states, so no queue grows and
 //! no follower waits for a slow disk.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_base::supervisor::TaskOwner as _;
+use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::stored_copies::{CopyStates, StoredCopies};
@@ -63,15 +64,8 @@ impl Saver {
         work: fn(&mut StoredCopies, &CopyStates, Instant) -> T,
     ) -> T {
         let stored = Arc::clone(&self.stored);
-        let states = self.copies.entries().states();
+        let states = self.copies.entries.lock().states();
         let now = Instant::now();
-        database_thread::run(move || {
-            work(
-                &mut stored.lock().unwrap_or_else(PoisonError::into_inner),
-                &states,
-                now,
-            )
-        })
-        .await
+        database_thread::run(move || work(&mut stored.lock(), &states, now)).await
     }
 }

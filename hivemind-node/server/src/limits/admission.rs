@@ -11,11 +11,12 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::ApiErrorKind;
 use hivemind_base::net::source_network;
+use parking_lot::Mutex;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::time::{Instant, sleep};
 
@@ -127,10 +128,6 @@ impl Admission {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn max_connections(&self) -> usize {
         let files = file_limit();
         let available = files - RESERVED_FILES.min(files / 2);
@@ -164,7 +161,7 @@ impl Admission {
 
     /// Closes connections that can give way, and waits a moment for them to end.
     pub(crate) async fn relieve(&self, shortage: Shortage) {
-        self.state().shortages.insert(shortage, Instant::now());
+        self.state.lock().shortages.insert(shortage, Instant::now());
         // A search among thousands of connections is too slow for each new one.
         let batch = (self.max_connections() / 16).clamp(1, MAX_CLOSED_AT_ONCE);
         let mut expendable = self.connections.untrusted_for(GRACE);
@@ -189,7 +186,7 @@ impl Admission {
     ) -> Result<StreamPermit, ApiError> {
         let max = self.max_streams();
         let owner = Owner::from(client);
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let owned = state.streams_by_owner.get(&owner).copied().unwrap_or(0);
         let limit = if owned < max / 64 { max } else { max - max / 8 };
         let is_reserved = owner == Owner::Socket && owned < SOCKET_RESERVE;
@@ -208,7 +205,7 @@ impl Admission {
 
     /// The number of open streams.
     pub(crate) fn streams(&self) -> usize {
-        self.state().streams
+        self.state.lock().streams
     }
 
     /// Passes the current problem to `report`. While streams are short, it also closes connections
@@ -229,7 +226,7 @@ impl Admission {
     }
 
     fn recent_shortages(&self) -> Vec<Shortage> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if let Some(shortage) = self.shortage(false) {
             state.shortages.insert(shortage, Instant::now());
         }
@@ -269,7 +266,7 @@ impl Admission {
 
 impl Drop for StreamPermit {
     fn drop(&mut self) {
-        let mut state = self.admission.state();
+        let mut state = self.admission.state.lock();
         state.streams -= 1;
         if let Some(owned @ 2..) = state.streams_by_owner.remove(&self.owner) {
             state.streams_by_owner.insert(self.owner, owned - 1);
@@ -336,6 +333,6 @@ mod tests {
         assert_eq!(all_of(socket).len(), SOCKET_RESERVE);
         assert_eq!(admission.recent_shortages(), [Shortage::Streams]);
         drop(streams);
-        assert!(admission.state().streams_by_owner.is_empty());
+        assert!(admission.state.lock().streams_by_owner.is_empty());
     }
 }

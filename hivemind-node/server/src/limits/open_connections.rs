@@ -3,9 +3,10 @@
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -55,14 +56,10 @@ pub(crate) struct OpenConnection {
 }
 
 impl OpenConnection {
-    fn activity(&self) -> MutexGuard<'_, Activity> {
-        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Notes that the client has shown a valid credential, or needs none. Until then, the
     /// connection is the first to be closed for other clients.
     pub(crate) fn trust(&self) {
-        if self.activity().untrusted_bytes.take().is_some()
+        if self.activity.lock().untrusted_bytes.take().is_some()
             && let Some(all) = self.all.upgrade()
         {
             all.untrusted.fetch_sub(1, Ordering::Relaxed);
@@ -70,12 +67,12 @@ impl OpenConnection {
     }
 
     pub(crate) fn is_trusted(&self) -> bool {
-        self.activity().untrusted_bytes.is_none()
+        self.activity.lock().untrusted_bytes.is_none()
     }
 
     /// Notes that the client has sent bytes.
     pub(crate) fn note_read(self: &Arc<Self>, bytes: usize) {
-        let mut activity = self.activity();
+        let mut activity = self.activity.lock();
         let Some(before) = activity.untrusted_bytes else {
             return;
         };
@@ -90,7 +87,7 @@ impl OpenConnection {
     }
 
     pub(crate) fn set_phase(&self, phase: Phase) {
-        let mut activity = self.activity();
+        let mut activity = self.activity.lock();
         activity.phase = phase;
         if !activity.is_blocked {
             activity.since = Instant::now();
@@ -99,7 +96,7 @@ impl OpenConnection {
 
     /// Notes that the client has accepted bytes, or that a write has begun to wait for it.
     pub(crate) fn note_write(&self, is_blocked: bool) {
-        let mut activity = self.activity();
+        let mut activity = self.activity.lock();
         let was_blocked = std::mem::replace(&mut activity.is_blocked, is_blocked);
         activity.since = Instant::now();
         drop(activity);
@@ -113,12 +110,12 @@ impl OpenConnection {
 
     /// Since when the server waits for the client. `None` if it is the server's turn.
     fn waits_since(&self) -> Option<Instant> {
-        let activity = self.activity();
+        let activity = self.activity.lock();
         (activity.is_blocked || matches!(activity.phase, Phase::Answered)).then_some(activity.since)
     }
 
     pub(crate) fn is_blocked(&self) -> bool {
-        self.activity().is_blocked
+        self.activity.lock().is_blocked
     }
 
     pub(crate) fn is_closing(&self) -> bool {
@@ -180,7 +177,7 @@ impl OpenConnections {
         });
         self.count.fetch_add(1, Ordering::Relaxed);
         self.untrusted.fetch_add(1, Ordering::Relaxed);
-        let mut all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.all.lock();
         if all.len() == all.capacity() {
             all.retain(|other| other.strong_count() > 0);
             let open = all.len();
@@ -201,7 +198,7 @@ impl OpenConnections {
 
     /// The untrusted connections that have been open for at least this time, with the oldest first.
     pub(crate) fn untrusted_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
-        let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.lock();
         all.iter()
             .filter_map(Weak::upgrade)
             .filter(|connection| !connection.is_trusted() && connection.opened.elapsed() >= time)
@@ -211,7 +208,7 @@ impl OpenConnections {
     /// The connections that have waited for their clients for at least this time, with the longest
     /// wait first.
     pub(crate) fn waiting_for(&self, time: Duration) -> Vec<Arc<OpenConnection>> {
-        let all = self.all.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.all.lock();
         let waiting = all
             .iter()
             .filter_map(Weak::upgrade)
@@ -229,7 +226,7 @@ impl OpenConnections {
     /// Notes that an untrusted connection has become large, and closes the oldest one above
     /// [`MAX_LARGE`].
     fn add_large(&self, connection: &Arc<OpenConnection>) {
-        let mut large = self.large.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut large = self.large.lock();
         large.retain(|other| other.upgrade().is_some_and(|other| !other.is_trusted()));
         large.push_back(Arc::downgrade(connection));
         if large.len() > MAX_LARGE

@@ -18,11 +18,12 @@
 
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use axum::body::Bytes;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::timeout;
 
@@ -119,13 +120,9 @@ impl ResponseBudget {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The reserved bytes.
     pub(crate) fn used(&self) -> usize {
-        self.state().used
+        self.state.lock().used
     }
 
     /// Frees `excess` bytes, as far as clients hold them that have not read for this time.
@@ -169,7 +166,7 @@ fn counted(size: usize) -> usize {
 impl Reservation {
     /// An empty reservation.
     pub(crate) fn new(budget: Arc<ResponseBudget>, connection: Arc<OpenConnection>) -> Self {
-        let arrival = budget.state().arrive().into();
+        let arrival = budget.state.lock().arrive().into();
         Reservation {
             budget,
             connection,
@@ -182,7 +179,7 @@ impl Reservation {
     /// The next events of a stream count as a new request.
     pub(crate) fn arrive_again(&self) {
         self.arrival
-            .store(self.budget.state().arrive(), Ordering::Relaxed);
+            .store(self.budget.state.lock().arrive(), Ordering::Relaxed);
     }
 
     fn bytes(&self) -> usize {
@@ -207,7 +204,7 @@ impl Reservation {
         if bytes <= self.bytes() {
             return true;
         }
-        let mut state = self.budget.state();
+        let mut state = self.budget.state.lock();
         let fits = self.fits(&state, bytes);
         if fits {
             self.store(&mut state, bytes);
@@ -223,7 +220,7 @@ impl Reservation {
             return true;
         }
         let address = body.as_ptr().addr();
-        let mut state = self.budget.state();
+        let mut state = self.budget.state.lock();
         let is_counted = state.shared.contains_key(&(address, bytes));
         if !is_counted && bytes > self.bytes() && !self.fits(&state, bytes) {
             return false;
@@ -258,7 +255,7 @@ impl Reservation {
         if counted(size) == self.bytes() {
             return;
         }
-        let mut state = self.budget.state();
+        let mut state = self.budget.state.lock();
         self.store(&mut state, counted(size));
         if state.used > LIMIT {
             self.budget
@@ -275,11 +272,11 @@ impl Reservation {
     ) -> bool {
         let mut admitted = pin!(self.wait_for(size));
         for _ in 0..MAX_WAITS {
-            let admissions = self.budget.state().admissions;
+            let admissions = self.budget.state.lock().admissions;
             if timeout(grace_period, &mut admitted).await.is_ok() {
                 return true;
             }
-            if self.budget.state().admissions == admissions {
+            if self.budget.state.lock().admissions == admissions {
                 break;
             }
         }
@@ -294,7 +291,7 @@ impl Reservation {
         let queued = QueueEntry::new(budget, self.arrival.load(Ordering::Relaxed), bytes);
         loop {
             let is_newest = {
-                let mut state = budget.state();
+                let mut state = budget.state.lock();
                 if state
                     .next()
                     .is_some_and(|(arrival, _)| *arrival == queued.arrival)
@@ -331,7 +328,7 @@ impl Drop for Reservation {
             return self.set(0);
         };
         let body = (address, self.bytes());
-        let mut state = self.budget.state();
+        let mut state = self.budget.state.lock();
         let holders = state
             .shared
             .remove(&body)
@@ -356,7 +353,8 @@ impl<'a> QueueEntry<'a> {
     fn new(budget: &'a ResponseBudget, arrival: u64, bytes: usize) -> Self {
         let woken = Arc::default();
         budget
-            .state()
+            .state
+            .lock()
             .waiting
             .insert(arrival, (bytes, Arc::clone(&woken)));
         QueueEntry {
@@ -369,7 +367,7 @@ impl<'a> QueueEntry<'a> {
 
 impl Drop for QueueEntry<'_> {
     fn drop(&mut self) {
-        let mut state = self.budget.state();
+        let mut state = self.budget.state.lock();
         state.waiting.remove(&self.arrival);
         state.wake();
     }
@@ -405,7 +403,10 @@ mod tests {
         assert!(new.try_grow(SMALL_RESPONSE) && !new.try_grow(MIB));
         assert!(!gets_capacity(&new, MIB).await);
         assert_eq!(
-            (budget.connections.closed(), budget.state().waiting.len()),
+            (
+                budget.connections.closed(),
+                budget.state.lock().waiting.len()
+            ),
             (0, 0)
         );
 

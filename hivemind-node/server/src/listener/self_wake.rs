@@ -6,8 +6,10 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Wake, Waker};
+
+use parking_lot::Mutex;
 
 /// After this many polls in a row, other tasks get their turn.
 const MAX_POLLS: usize = 3;
@@ -22,11 +24,7 @@ enum State {
 
 struct Relay(Mutex<State>);
 
-impl Relay {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
+impl Relay {}
 
 impl Wake for Relay {
     fn wake(self: Arc<Self>) {
@@ -34,7 +32,7 @@ impl Wake for Relay {
     }
 
     fn wake_by_ref(self: &Arc<Self>) {
-        let former = std::mem::replace(&mut *self.state(), State::Woken);
+        let former = std::mem::replace(&mut *self.0.lock(), State::Woken);
         if let State::Waiting(task) = former {
             task.wake();
         }
@@ -48,13 +46,13 @@ pub(crate) async fn absorb<T>(future: &mut (dyn Future<Output = T> + Send + Unpi
     let waker = Waker::from(Arc::clone(&relay));
     poll_fn(|task| {
         for _ in 0..MAX_POLLS {
-            *relay.state() = State::Polling;
+            *relay.0.lock() = State::Polling;
             if let Poll::Ready(output) =
                 Pin::new(&mut *future).poll(&mut Context::from_waker(&waker))
             {
                 return Poll::Ready(output);
             }
-            let mut state = relay.state();
+            let mut state = relay.0.lock();
             if matches!(*state, State::Polling) {
                 *state = State::Waiting(task.waker().clone());
                 return Poll::Pending;

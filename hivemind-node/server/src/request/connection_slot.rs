@@ -1,7 +1,8 @@
 //! What the requests of one connection share.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::region_clients::LastRegion;
@@ -30,17 +31,13 @@ impl ConnectionSlot {
         }
     }
 
-    fn stream(&self) -> MutexGuard<'_, Option<StreamPermit>> {
-        self.stream.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn is_stream(&self) -> bool {
-        self.stream().is_some()
+        self.stream.lock().is_some()
     }
 
     /// Counts the request as a stream, because it is going to wait.
     pub(crate) fn become_stream(&self, app: &AppState, client: ClientAddr) -> Result<(), ApiError> {
-        let mut stream = self.stream();
+        let mut stream = self.stream.lock();
         if stream.is_none() {
             *stream = Some(app.admission.admit_stream(client)?);
         }
@@ -48,7 +45,7 @@ impl ConnectionSlot {
     }
 
     pub(crate) fn end_stream(&self) {
-        *self.stream() = None;
+        *self.stream.lock() = None;
     }
 
     /// Waits until the request may have a large body. An untrusted client has a limit of its own,

@@ -1,11 +1,12 @@
 //! The clients of a region that all requests of a connection share. They hold no permissions: each
 //! request presents its credential again.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hivemind_client::RegionClient;
 use hivemind_client::internal::{ANONYMOUS, NodeSide as _};
 use hivemind_runtime::NodeHandle;
+use parking_lot::Mutex;
 
 use crate::client_addr::{ClientAddr, UnixPeer};
 
@@ -27,7 +28,7 @@ impl LastRegion {
         region: &str,
         client: ClientAddr,
     ) -> Arc<RegionClients> {
-        let mut last = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.0.lock();
         last.take_if(|clients| **clients.of_node.region() != *region);
         Arc::clone(last.get_or_insert_with(|| {
             let of_node = node.region(region);

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use hivemind_core::cluster_state::{CredentialTable, KnownCredential};
 use hivemind_core::ids::{Digest256, NodeName};
@@ -12,6 +11,7 @@ use hivemind_core::time::Timestamp;
 use hivemind_core::wire::credential_terms::MAX_FORMER_SECRETS;
 use hivemind_runtime::NodeHandle;
 use hivemind_services::cache_file;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 /// The name of the file in the data directory. The number is the version of its format.
@@ -88,10 +88,6 @@ impl CredentialUses {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// This node serves a client with a valid secret now.
     pub(crate) fn note(&self, hash: Digest256, node: &NodeHandle) {
         let Some(host) = node
@@ -100,7 +96,7 @@ impl CredentialUses {
         else {
             return;
         };
-        self.lock().insert(
+        self.state.lock().insert(
             hash.prefix(),
             Use {
                 time: node.wall_time(),
@@ -110,7 +106,7 @@ impl CredentialUses {
     }
 
     pub(crate) fn of_secret(&self, hash: Digest256) -> Option<Use> {
-        self.lock().uses.get(&hash.prefix()).cloned()
+        self.state.lock().uses.get(&hash.prefix()).cloned()
     }
 
     pub(crate) fn of_credential(&self, known: KnownCredential<'_>) -> Option<Use> {
@@ -120,7 +116,7 @@ impl CredentialUses {
     }
 
     pub(crate) fn all(&self) -> Uses {
-        self.lock().uses.clone()
+        self.state.lock().uses.clone()
     }
 
     /// Adds what another node knows, and forgets the secrets that the cluster does not know. That
@@ -133,7 +129,7 @@ impl CredentialUses {
             .collect();
         // A time from a clock that is far ahead would hide all later uses.
         let latest = Timestamp(now.0.saturating_add(CLOCK_TOLERANCE_MS));
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.uses.retain(|secret, _| known.contains(secret));
         for (secret, last) in other {
             let is_later = state
@@ -148,11 +144,11 @@ impl CredentialUses {
 
     /// What has happened since the last call.
     pub(crate) fn take_news(&self) -> News {
-        std::mem::take(&mut self.lock().news)
+        std::mem::take(&mut self.state.lock().news)
     }
 
     pub(crate) fn is_unsaved(&self) -> bool {
-        self.file.is_some() && self.lock().is_unsaved
+        self.file.is_some() && self.state.lock().is_unsaved
     }
 
     /// Writes the file. It blocks.
@@ -160,11 +156,11 @@ impl CredentialUses {
         let Some(file) = &self.file else {
             return Ok(());
         };
-        let path = file.lock().unwrap_or_else(PoisonError::into_inner);
-        self.lock().is_unsaved = false;
+        let path = file.lock();
+        self.state.lock().is_unsaved = false;
         let bytes = serde_json::to_vec(&self.all())?;
         hivemind_base::atomic_file::replace(&path, &bytes)
-            .inspect_err(|_| self.lock().is_unsaved = true)
+            .inspect_err(|_| self.state.lock().is_unsaved = true)
     }
 }
 

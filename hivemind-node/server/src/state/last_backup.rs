@@ -3,10 +3,11 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use hivemind_core::time::Timestamp;
+use parking_lot::Mutex;
 use tokio::task::spawn_blocking;
 
 /// The name of the file in the data directory. The number is the version of its format.
@@ -60,7 +61,7 @@ impl LastBackup {
     }
 
     fn save(&self) -> io::Result<()> {
-        let file = self.file.lock().unwrap_or_else(PoisonError::into_inner);
+        let file = self.file.lock();
         let Some(path) = &*file else { return Ok(()) };
         hivemind_base::atomic_file::replace(
             path,

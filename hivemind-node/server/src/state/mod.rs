@@ -13,7 +13,7 @@ mod stuck_templates;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use axum::http::HeaderMap;
@@ -30,6 +30,7 @@ use hivemind_services::catalog::SharedCatalog;
 use hivemind_services::history::History;
 use hivemind_services::timeline::Journal;
 use hivemind_services::web_hooks::WebHookDeliveries;
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
 
@@ -249,11 +250,7 @@ impl AppState {
             // The Unix socket has no rate limit.
             ClientAddr::Unix(_) => return Ok(()),
         };
-        let allowed = self
-            .rate_limiter
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take(client, Instant::now());
+        let allowed = self.rate_limiter.lock().take(client, Instant::now());
         let too_many = |wait: Duration| {
             let seconds = wait.as_secs() + 1;
             ApiError::new(ApiErrorKind::TooMany, "too many requests from this address")

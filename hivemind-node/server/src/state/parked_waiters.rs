@@ -7,10 +7,10 @@
 //! Losing a parked waiter costs only fairness: the Raft log decides which client gets the lock.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use hivemind_client::internal::Ticket;
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 /// A client that returns later goes to the end of the wait queue.
@@ -31,7 +31,7 @@ pub(crate) struct ParkedWaiters(Mutex<VecDeque<(Instant, ParkedWaiter)>>);
 
 impl ParkedWaiters {
     pub(crate) fn park(&self, waiter: ParkedWaiter) {
-        let mut waiters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiters = self.0.lock();
         if waiters.len() == MAX_WAITERS {
             waiters.pop_front();
         }
@@ -39,7 +39,7 @@ impl ParkedWaiters {
     }
 
     pub(crate) fn take(&self, owner: u128) -> Option<ParkedWaiter> {
-        let mut waiters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut waiters = self.0.lock();
         let expired = waiters.partition_point(|(since, _)| since.elapsed() > KEEP_TIME);
         waiters.drain(..expired);
         let position = waiters

@@ -1,6 +1,6 @@
 //! All requests and event streams of a server read their pages of records here.
 
-use std::sync::{Arc, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use axum::body::Bytes;
 use hivemind_api::model::{self, KeyPage};
@@ -98,7 +98,7 @@ struct EncodedPage {
 /// Caches the JSON of the last large page of keys. The requests that share a read follow each
 /// other, so only the first ones encode it.
 #[derive(Default)]
-pub(crate) struct LastKeyPage(std::sync::Mutex<Option<EncodedPage>>);
+pub(crate) struct LastKeyPage(parking_lot::Mutex<Option<EncodedPage>>);
 
 impl LastKeyPage {
     /// The JSON of `envelope` with these records.
@@ -108,7 +108,7 @@ impl LastKeyPage {
         records: &[Arc<Record>],
         convert: fn(&Record) -> model::Record,
     ) -> Bytes {
-        let last = || self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = || self.0.lock();
         if let Some(last) = &*last()
             && last.envelope == envelope
             && last

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue};
-use ring::rand::{SecureRandom as _, SystemRandom};
+use hivemind_pki::random_bytes;
 
 use crate::conversions::short_header;
 
@@ -21,11 +21,8 @@ pub(crate) struct RequestIdGenerator {
 
 impl RequestIdGenerator {
     pub(crate) fn new() -> Self {
-        let mut start_id = [0; 4];
-        // Without randomness, ids could repeat after a restart. Nothing depends on it.
-        let _ = SystemRandom::new().fill(&mut start_id);
         RequestIdGenerator {
-            start_id: u32::from_be_bytes(start_id),
+            start_id: u32::from_be_bytes(random_bytes()),
             count: AtomicU64::new(0),
         }
     }

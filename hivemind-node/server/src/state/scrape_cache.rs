@@ -5,12 +5,13 @@
 //! the task. Without scrapes, nothing is sent.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{StateMachineReport, VoterGroup};
 use hivemind_core::ProblemList;
 use hivemind_core::ids::NodeId;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 

@@ -4,12 +4,13 @@
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::problem::ProblemKind;
 use hivemind_pki::{BrowserCertificate, Validity, certificate_validity};
 use hivemind_runtime::NodeHandle;
+use parking_lot::Mutex;
 use rustls::SignatureScheme::ED25519;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -85,7 +86,7 @@ struct Resolver {
 
 impl Resolver {
     fn own(&self) -> Option<Arc<CertifiedKey>> {
-        let (read_at, valid) = &mut *self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let (read_at, valid) = &mut *self.last.lock();
         if read_at.is_none_or(|time| time.elapsed() >= READ_INTERVAL) {
             *read_at = Some(Instant::now());
             let error = self

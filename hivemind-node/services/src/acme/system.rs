@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use ring::rand::SystemRandom;
+use hivemind_pki::random_bytes;
 
 /// The seconds since 1970.
 pub(crate) fn now() -> u64 {
@@ -12,8 +12,6 @@ pub(crate) fn now() -> u64 {
         .as_secs()
 }
 
-/// A number that only spreads work over time, so 0 is good enough after an error.
 pub(crate) fn random() -> u64 {
-    let bytes = ring::rand::generate(&SystemRandom::new());
-    bytes.map_or(0, |bytes| u64::from_le_bytes(bytes.expose()))
+    u64::from_le_bytes(random_bytes())
 }

@@ -10,7 +10,7 @@ mod run_drains;
 mod tallies;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use hivemind_api::model::{ListedInstance, Member};
 use hivemind_core::ids::NodeId;
@@ -21,6 +21,7 @@ use hivemind_sections::catalog::{CatalogHost, Viewpoint};
 use hivemind_sections::{HealthRank, PortProbes, Tally};
 use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
+use parking_lot::Mutex;
 
 use self::health::HealthIndex;
 pub use self::health::ServiceHealth;
@@ -118,7 +119,7 @@ impl SharedCatalog {
         else {
             return self.clone();
         };
-        let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut others = self.others.lock();
         others.retain(|_, latest| latest.strong_count() > 0);
         let known = others.get(&clients).and_then(Weak::upgrade);
         let latest =
@@ -133,7 +134,7 @@ impl SharedCatalog {
 
     /// The lists of the latest view. `None` until the node has one.
     pub fn current(&self) -> Option<Catalog> {
-        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.latest.lock();
         let view = self.node.view()?;
         let catalog = match latest.take() {
             Some(catalog) if Arc::ptr_eq(&catalog.view, &view) => catalog,

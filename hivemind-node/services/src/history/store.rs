@@ -1,10 +1,11 @@
 //! Keeps the occurrences, and responds to the readers.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_api::model::{FormerHost, LoggedEvent};
 use hivemind_core::ids::Index;
 use hivemind_core::time::Timestamp;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::cursor::Cursor;
@@ -50,13 +51,9 @@ impl History {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Indexes> {
-        self.indexes.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn add(&self, time: Timestamp, fact: Fact) {
         let is_event = matches!(fact, Fact::Committed { .. });
-        self.insert(&mut self.lock(), Occurrence { time, fact });
+        self.insert(&mut self.indexes.lock(), Occurrence { time, fact });
         if is_event {
             self.events_changed.send_replace(());
         }
@@ -70,7 +67,7 @@ impl History {
     /// Begins with the events after `start` that the node already had. A reader sees all of them or
     /// none.
     pub(super) fn begin(&self, start: Cursor, events: Vec<Occurrence>) {
-        let mut indexes = self.lock();
+        let mut indexes = self.indexes.lock();
         indexes.events.restart_at(start);
         for event in events {
             self.insert(&mut indexes, event);
@@ -91,7 +88,7 @@ impl History {
 
     /// Writes the known events to the journal, and from now on all occurrences.
     pub(super) fn start_journal(&self, own_name: String) {
-        let mut indexes = self.lock();
+        let mut indexes = self.indexes.lock();
         for event in indexes.events.iter() {
             self.write_to_journal(event, Some(&own_name));
         }
@@ -106,7 +103,7 @@ impl History {
 
     /// Notes the position of a new view.
     pub(super) fn advance_to(&self, position: Cursor) {
-        let has_skipped = self.lock().events.advance_to(position);
+        let has_skipped = self.indexes.lock().events.advance_to(position);
         if has_skipped {
             self.events_changed.send_replace(());
         }
@@ -133,7 +130,8 @@ impl History {
         // `self` holds the sender.
         let _ = changes
             .wait_for(|()| {
-                self.lock()
+                self.indexes
+                    .lock()
                     .events
                     .end()
                     .is_some_and(|end| end.index >= index.0)
@@ -143,39 +141,39 @@ impl History {
 
     /// Whether a position is beyond the latest known one, in the same generation.
     pub fn is_behind(&self, position: Cursor) -> bool {
-        self.lock().events.is_behind(position)
+        self.indexes.lock().events.is_behind(position)
     }
 
     /// At most `limit` events after a position, or from the first one. A position
     /// [beyond the end](Self::is_behind) is reported as a gap.
     pub fn events_after(&self, position: Option<Cursor>, limit: usize) -> EventsAfter {
-        self.lock().events.after(position, limit)
+        self.indexes.lock().events.after(position, limit)
     }
 
     /// The latest events, oldest first.
     pub fn last_events(&self, count: usize) -> Vec<LoggedEvent> {
-        self.lock().events.last(count)
+        self.indexes.lock().events.last(count)
     }
 
     /// What has happened to a member or former member.
     pub fn of_member(&self, name_or_id: &str) -> Option<MemberEntries> {
-        self.lock().members.find(name_or_id)
+        self.indexes.lock().members.find(name_or_id)
     }
 
     /// The hosts that left with their services, by name. Some may be members again.
     pub fn former_hosts(&self) -> Vec<FormerHost> {
-        self.lock().members.former_hosts()
+        self.indexes.lock().members.former_hosts()
     }
 
     /// Takes a host out of [`History::former_hosts`].
     pub(super) fn remove_former_host(&self, name: &str) {
-        self.lock().members.remove_former(name);
+        self.indexes.lock().members.remove_former(name);
     }
 
     /// When this node lost contact with a member, or the member announced a restart, in
     /// milliseconds since 1970.
     pub fn lost_at(&self, name: &str) -> Option<u64> {
-        self.lock().members.lost_at(name)
+        self.indexes.lock().members.lost_at(name)
     }
 }
 

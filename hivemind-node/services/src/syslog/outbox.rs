@@ -2,10 +2,10 @@
 
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 
 use hivemind_runtime::DiskBudget;
 pub(super) use hivemind_runtime::outbox::{Batch, Outbox};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::task::spawn_blocking;
 
@@ -33,7 +33,7 @@ impl SharedOutbox {
         &self,
         action: impl FnOnce(&mut Outbox) -> io::Result<T>,
     ) -> io::Result<T> {
-        let mut outbox = self.outbox.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut outbox = self.outbox.lock();
         let mut opened = match outbox.take() {
             Some(opened) if !opened.is_deleted() => opened,
             Some(_) | None => Outbox::open(&self.folder)?.within(&self.budget),

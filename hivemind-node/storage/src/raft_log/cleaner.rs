@@ -13,14 +13,15 @@
 //! them.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use std::{fs, io};
 
 use hivemind_base::atomic_file;
 use hivemind_base::atomic_file::open_patiently;
+use parking_lot::{Condvar, Mutex};
 use raft_engine::Engine;
 use raft_engine::env::FileSystem;
 use raft_engine::internals::LogQueue;
@@ -29,7 +30,6 @@ use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngin
 use super::receipt::OpenReceipt;
 use super::repair::NewestFile;
 use crate::data_folder::has_space;
-use crate::record_files::lock;
 
 /// This empty file exists until an erasure has finished, so that the next start can continue it.
 const ERASURE_MARK: &str = "erasing";
@@ -121,7 +121,7 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
     /// All that is removed after the next [`LogCleaner::write`] will leave the files, even if the
     /// process crashes.
     pub(crate) fn announce_erasure(&self) -> io::Result<()> {
-        lock(&self.shared.tasks).announced += 1;
+        self.shared.tasks.lock().announced += 1;
         open_patiently(|| fs::File::create(self.shared.dir.join(ERASURE_MARK)))?;
         atomic_file::sync_folder(&self.shared.dir)
     }
@@ -135,11 +135,11 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
         write: impl FnOnce() -> io::Result<()>,
     ) -> io::Result<()> {
         {
-            let _cleaning = kind.replaces.then(|| lock(&self.shared.cleaning));
-            let _writing = lock(&self.shared.writing);
+            let _cleaning = kind.replaces.then(|| self.shared.cleaning.lock());
+            let _writing = self.shared.writing.lock();
             self.shared.failure.guard(write)?;
         }
-        let mut tasks = lock(&self.shared.tasks);
+        let mut tasks = self.shared.tasks.lock();
         tasks.live_bytes = live_bytes;
         tasks.due = tasks.announced;
         tasks.must_trim |= kind.compacts && self.shared.closed_bytes(LogQueue::Append) > 0;
@@ -161,10 +161,10 @@ impl<F: FileSystem + 'static> LogCleaner<F> {
 impl<F: FileSystem> LogCleaner<F> {
     /// Does the tasks that are due, as far as the disk allows, and waits for that.
     pub(crate) fn finish(&mut self) {
-        lock(&self.shared.tasks).is_finishing = true;
+        self.shared.tasks.lock().is_finishing = true;
         self.shared.finishing.notify_one();
         drop(self.thread.take().map(JoinHandle::join));
-        lock(&self.shared.tasks).is_finishing = false;
+        self.shared.tasks.lock().is_finishing = false;
     }
 }
 
@@ -186,7 +186,7 @@ impl<F: FileSystem> Shared<F> {
                 self.receipt.is_suspect.store(true, Ordering::Relaxed);
                 delay = RETRY_DELAY;
             }
-            let mut tasks = lock(&self.tasks);
+            let mut tasks = self.tasks.lock();
             let is_done = !tasks.must_trim && tasks.due == tasks.erased;
             if is_done || taken.is_finishing || self.failure.get().is_some() {
                 tasks.has_thread = false;
@@ -198,17 +198,15 @@ impl<F: FileSystem> Shared<F> {
     /// Waits for `delay` first if an erasure is due.
     fn take_tasks(&self, delay: Duration) -> Tasks {
         let must_wait = |tasks: &mut Tasks| tasks.due > tasks.erased && !tasks.is_finishing;
-        let (mut tasks, _) = self
-            .finishing
-            .wait_timeout_while(lock(&self.tasks), delay, must_wait)
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut tasks = self.tasks.lock();
+        self.finishing.wait_while_for(&mut tasks, must_wait, delay);
         let taken = *tasks;
         tasks.must_trim = false;
         taken
     }
 
     fn clean(&self, taken: Tasks) -> io::Result<()> {
-        let _cleaning = lock(&self.cleaning);
+        let _cleaning = self.cleaning.lock();
         if taken.must_trim {
             self.delete_unused_files()?;
         }
@@ -233,7 +231,7 @@ impl<F: FileSystem> Shared<F> {
         // In this order, each entry is copied once.
         self.renew_rewrite_queue()?;
         let last_former = {
-            let _writing = lock(&self.writing);
+            let _writing = self.writing.lock();
             self.failure.guard(|| {
                 self.step(|| {
                     self.engine
@@ -244,7 +242,7 @@ impl<F: FileSystem> Shared<F> {
             self.newest_file(LogQueue::Append) - 1
         };
         self.empty_files_through(last_former)?;
-        let mut tasks = lock(&self.tasks);
+        let mut tasks = self.tasks.lock();
         tasks.erased = number;
         if tasks.announced == number {
             fs::remove_file(self.dir.join(ERASURE_MARK))?;
@@ -284,7 +282,7 @@ impl<F: FileSystem> Shared<F> {
 
     /// A watermark counts only while the log has the newest file that it names.
     fn save_receipt(&self) -> io::Result<()> {
-        let _writing = lock(&self.writing);
+        let _writing = self.writing.lock();
         self.failure.check()?;
         self.receipt.save();
         Ok(())

@@ -18,10 +18,11 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use hivemind_base::atomic_file;
 use hivemind_base::atomic_file::open_patiently;
+use parking_lot::Mutex;
 use raft_engine::Engine;
 use raft_engine::env::{FileSystem, Handle, Permission, WriteExt};
 
@@ -45,22 +46,14 @@ pub(crate) struct FirstFailure(Arc<Mutex<Option<io::Error>>>);
 
 impl FirstFailure {
     pub(crate) fn check(&self) -> io::Result<()> {
-        match self
-            .0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .as_ref()
-        {
+        match self.0.lock().as_ref() {
             None => Ok(()),
             Some(first) => Err(without_message(first)),
         }
     }
 
     fn set(&self, error: &io::Error) {
-        self.0
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .get_or_insert_with(|| without_message(error));
+        self.0.lock().get_or_insert_with(|| without_message(error));
     }
 
     pub(crate) fn get(&self) -> Option<io::Error> {

@@ -21,8 +21,8 @@ use std::fs::{self, File, OpenOptions};
 use std::io;
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
 
 use bytes::Bytes;
@@ -30,12 +30,12 @@ use hivemind_base::atomic_file;
 use hivemind_core::EntryId;
 use hivemind_core::ids::GroupId;
 use hivemind_core::wire::codec;
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::background_sync::BackgroundSync;
 use super::files::{Extent, Extents, LogFile, Queue, list_files};
 use super::stored_entry::HistoryId;
-use crate::record_files::lock;
 use crate::snapshot_files::{LogOwner, SnapshotId};
 
 const SUFFIX: &str = ".receipt";
@@ -211,12 +211,13 @@ impl OpenReceipt {
     }
 
     pub(crate) fn current(&self) -> Receipt {
-        lock(&self.content).clone()
+        self.content.lock().clone()
     }
 
     /// The id of a history that begins with the next record.
     pub(crate) fn next_history(&self) -> Option<HistoryId> {
-        lock(&self.content)
+        self.content
+            .lock()
             .files
             .last_key_value()
             .map(|(file, extent)| HistoryId {
@@ -226,22 +227,23 @@ impl OpenReceipt {
     }
 
     pub(crate) fn add_file(&self, file: LogFile) {
-        lock(&self.content).files.insert(file, Extent::EMPTY);
+        self.content.lock().files.insert(file, Extent::EMPTY);
     }
 
     pub(crate) fn add_record(&self, file: LogFile, record: &[u8]) {
-        lock(&self.content)
+        self.content
+            .lock()
             .files
             .entry(file)
             .and_modify(|extent| *extent = extent.with(record));
     }
 
     pub(crate) fn remove_file(&self, file: LogFile) {
-        lock(&self.content).files.remove(&file);
+        self.content.lock().files.remove(&file);
     }
 
     pub(crate) fn set_groups(&self, owner: LogOwner, groups: Summaries) {
-        let mut content = lock(&self.content);
+        let mut content = self.content.lock();
         content.owner = Some(owner);
         content.groups = groups;
     }
@@ -263,7 +265,7 @@ impl OpenReceipt {
 
     /// Like [`OpenReceipt::save_durably`], after the last write of the log.
     pub(crate) fn close(&self) -> io::Result<()> {
-        lock(&self.content).exactness = Exactness::Always;
+        self.content.lock().exactness = Exactness::Always;
         self.save_durably()
     }
 
@@ -279,7 +281,7 @@ impl OpenReceipt {
     }
 
     fn write_to(&self, file: &File) -> io::Result<()> {
-        file.write_all_at(&lock(&self.content).encode(self.log_id), 0)
+        file.write_all_at(&self.content.lock().encode(self.log_id), 0)
     }
 }
 

@@ -6,16 +6,16 @@ use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use hivemind_base::atomic_file::lacks_descriptor;
 use hivemind_core::ids::GroupId;
+use parking_lot::Mutex;
 use rustix::fs::{Advice, fadvise};
 
 use super::files::{Extent, LogFile};
 use super::receipt::OpenReceipt;
 use crate::raft_folders::RaftFolders;
-use crate::record_files::lock;
 use crate::snapshot_files::parity::{BLOCK, Parity};
 use crate::snapshot_files::{self, SnapshotFiles};
 
@@ -36,11 +36,11 @@ impl LogScrubber {
     }
 
     pub(crate) fn follow(&self, receipt: Option<&Arc<OpenReceipt>>) {
-        *lock(&self.receipt) = receipt.map(Arc::downgrade).unwrap_or_default();
+        *self.receipt.lock() = receipt.map(Arc::downgrade).unwrap_or_default();
     }
 
     fn receipt(&self) -> Option<Arc<OpenReceipt>> {
-        lock(&self.receipt).upgrade()
+        self.receipt.lock().upgrade()
     }
 
     /// Whether a read of the log has failed, or the last check has found damage in it. Does not
@@ -75,7 +75,7 @@ impl LogScrubber {
             )
         });
         open.is_suspect.store(is_log_damaged, Ordering::Relaxed);
-        let set_aside = lock(&open.set_aside).clone();
+        let set_aside = open.set_aside.lock().clone();
         let has_damaged_snapshot = |group: GroupId| {
             let Some(id) = receipt.groups[&group].snapshot_id else {
                 return false;

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 
 use hivemind_core::ids::GroupId;
 use hivemind_core::storage::{RaftSnapshot, RecoveredRaftLog, Write};
+use parking_lot::Mutex;
 
 use super::RaftStore;
 use crate::data_folder::{DataFolder, has_space};
@@ -13,7 +14,6 @@ use crate::disk_budget::DiskBudget;
 use crate::error::{OpenError, WriteError};
 use crate::raft_folders::RaftFolders;
 use crate::raft_log::budget::LogBudget;
-use crate::record_files::lock;
 use crate::snapshot_files::early::EarlySnapshot;
 use crate::snapshot_files::{LogOwner, SnapshotFiles};
 use crate::sync_pacer::MIN_CHUNK_BYTES;
@@ -128,7 +128,7 @@ impl SnapshotWriter {
         match EarlySnapshot::write(&files, owner, snapshot) {
             Ok(early) => {
                 if let Some(logs) = self.0.upgrade() {
-                    lock(&logs).store.keep_early(group, snapshot.index, early);
+                    logs.lock().store.keep_early(group, snapshot.index, early);
                 }
             }
             Err(error) => tracing::debug!(group = group.0, %error, "cannot write a snapshot early"),
@@ -140,7 +140,7 @@ impl SnapshotWriter {
             return None;
         }
         let logs = self.0.upgrade()?;
-        let logs = lock(&logs);
+        let logs = logs.lock();
         let owner = logs.owner?;
         logs.budget
             .allows_early_snapshot(bytes)
@@ -158,13 +158,13 @@ impl GroupLogs {
 
     /// Waits until no other thread writes.
     pub(crate) fn with<T>(&self, call: impl FnOnce(&mut Logs) -> T) -> T {
-        call(&mut lock(&self.logs))
+        call(&mut self.logs.lock())
     }
 
     /// Why writes fail. This also finds a failure of the thread that deletes old files. Does not
     /// wait: `None` during a write.
     pub fn error(&self) -> Option<String> {
-        let mut logs = self.logs.try_lock().ok()?;
+        let mut logs = self.logs.try_lock()?;
         if logs.error.is_none() {
             logs.error = logs.store.failure().map(|error| error.cause());
         }
@@ -180,7 +180,7 @@ impl GroupLogs {
     pub fn reopen(&self) -> Result<BTreeMap<GroupId, RecoveredRaftLog>, String> {
         let path = self.folder.path();
         let folders = RaftFolders::Others(path.to_path_buf());
-        let mut logs = lock(&self.logs);
+        let mut logs = self.logs.lock();
         logs.is_reopened = false;
         // A write to a store without a log would replace the files.
         logs.error
@@ -216,7 +216,7 @@ impl GroupLogs {
     /// Accepts writes again. Does nothing unless it directly follows a successful
     /// [`GroupLogs::reopen`].
     pub fn resume(&self) {
-        let mut logs = lock(&self.logs);
+        let mut logs = self.logs.lock();
         if std::mem::take(&mut logs.is_reopened) {
             logs.error = None;
         }

@@ -18,7 +18,6 @@ use crate::raft_folders::RaftFolders;
 use crate::raft_log::rebuild::open_or_rebuild;
 use crate::raft_log::scrub::LogScrubber;
 use crate::raft_log::{self, FILE_BYTES, RaftLog};
-use crate::record_files::lock;
 use crate::snapshot_files::early::EarlySnapshot;
 use crate::snapshot_files::{LogOwner, SnapshotFiles, SnapshotId};
 
@@ -90,7 +89,7 @@ impl RaftStore {
                         &[folders.snapshots(group)],
                         &LogError::Damaged { file, why }.to_string(),
                     )?;
-                    lock(&log.receipt().set_aside).insert(group);
+                    log.receipt().set_aside.lock().insert(group);
                     continue;
                 }
                 Err(RecoveryError::Log(error)) => {
@@ -259,7 +258,7 @@ impl RaftStore {
         let log = self.log(owner)?;
         log.set_snapshot(group, snapshot_id)?;
         log.commit()?;
-        lock(&log.receipt().set_aside).remove(&group);
+        log.receipt().set_aside.lock().remove(&group);
         // Keep the previous snapshot too: if the newest one is damaged, the log can still continue
         // from it.
         snapshots.prune(2)

@@ -2,12 +2,13 @@
 //! has some.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
+use parking_lot::Mutex;
 
-use super::{lock, run_in_background};
+use super::run_in_background;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FilesInMemory(Arc<Mutex<BTreeMap<FileId, Arc<dyn File>>>>);
@@ -19,11 +20,11 @@ struct Unfinished(FilesInMemory, Vec<u8>);
 
 impl Files for FilesInMemory {
     fn get(&self, id: &FileId) -> Option<Arc<dyn File>> {
-        lock(&self.0).get(id).cloned()
+        self.0.lock().get(id).cloned()
     }
 
     fn all(&self) -> Vec<Arc<dyn File>> {
-        lock(&self.0).values().cloned().collect()
+        self.0.lock().values().cloned().collect()
     }
 
     fn create(&self) -> Result<Box<dyn NewFile>, FileError> {
@@ -31,7 +32,7 @@ impl Files for FilesInMemory {
     }
 
     fn remove_unused(&self) {
-        lock(&self.0).retain(|_, file| Arc::strong_count(file) > 1);
+        self.0.lock().retain(|_, file| Arc::strong_count(file) > 1);
     }
 
     fn spawn(&self, job: Job) {
@@ -67,6 +68,6 @@ impl NewFile for Unfinished {
     fn finish(self: Box<Self>, id: FileId) -> Result<Arc<dyn File>, FileError> {
         let Unfinished(files, bytes) = *self;
         let file = Arc::new(Finished(id, bytes.into_boxed_slice().into()));
-        Ok(Arc::clone(lock(&files.0).entry(id).or_insert(file)))
+        Ok(Arc::clone(files.0.lock().entry(id).or_insert(file)))
     }
 }

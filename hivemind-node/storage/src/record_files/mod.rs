@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 use std::{fs, thread};
 
@@ -18,6 +18,7 @@ use hivemind_base::atomic_file;
 use hivemind_base::atomic_file::open_patiently;
 use hivemind_core::ids::Digest256;
 use hivemind_core::storage::{File, FileError, FileId, FileReader, Files, Job, NewFile, Sizes};
+use parking_lot::Mutex;
 
 use self::block_cache::BlockCache;
 use crate::data_folder;
@@ -33,10 +34,6 @@ const MAX_OPEN_FILES: usize = 256;
 static OPEN_FILES: AtomicUsize = AtomicUsize::new(0);
 static NEXT_TEMPORARY: AtomicU64 = AtomicU64::new(0);
 
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn failed(path: &Path, error: &io::Error) -> FileError {
     FileError::Failed(format!("{}: {error}", path.display()))
 }
@@ -44,7 +41,7 @@ fn failed(path: &Path, error: &io::Error) -> FileError {
 pub(super) fn run_in_background(job: Job) {
     let job = Arc::new(Mutex::new(Some(job)));
     let run = move || {
-        let job = lock(&job).take();
+        let job = job.lock().take();
         job.into_iter().for_each(|job| job());
     };
     // Not supervised: each job reports its own result.
@@ -104,9 +101,9 @@ impl Folder {
         if verified_at == 0
             || found.is_some_and(|found| !found.is_file() || found.len() != id.bytes)
         {
-            lock(&self.damaged).insert(id);
+            self.damaged.lock().insert(id);
         } else {
-            lock(&self.damaged).remove(&id);
+            self.damaged.lock().remove(&id);
         }
         let damaged = Arc::clone(&self.damaged);
         let cache = Arc::clone(&self.cache);
@@ -120,7 +117,7 @@ impl Folder {
                 cache,
             })
         };
-        Arc::clone(lock(&self.files).entry(id).or_insert_with(file))
+        Arc::clone(self.files.lock().entry(id).or_insert_with(file))
     }
 
     fn check_open(&self) -> io::Result<()> {
@@ -182,7 +179,7 @@ impl RecordFiles {
 
     /// Jobs that still run have no effect from now on.
     pub(super) fn close(&self) {
-        let _changing = lock(&self.0.changing);
+        let _changing = self.0.changing.lock();
         self.0.is_closed.store(true, Ordering::Release);
     }
 
@@ -193,12 +190,12 @@ impl RecordFiles {
     }
 
     fn remove(&self, id: FileId) {
-        let _changing = lock(&self.0.changing);
+        let _changing = self.0.changing.lock();
         // A transfer may have created it again.
-        if self.0.check_open().is_err() || lock(&self.0.files).contains_key(&id) {
+        if self.0.check_open().is_err() || self.0.files.lock().contains_key(&id) {
             return;
         }
-        lock(&self.0.damaged).remove(&id);
+        self.0.damaged.lock().remove(&id);
         match fs::remove_file(self.0.path_of(id)) {
             Ok(()) => {
                 _ = self
@@ -216,11 +213,13 @@ impl RecordFiles {
 
 impl Files for RecordFiles {
     fn get(&self, id: &FileId) -> Option<Arc<dyn File>> {
-        Some(Arc::clone(lock(&self.0.files).get(id)?) as _)
+        Some(Arc::clone(self.0.files.lock().get(id)?) as _)
     }
 
     fn all(&self) -> Vec<Arc<dyn File>> {
-        lock(&self.0.files)
+        self.0
+            .files
+            .lock()
             .values()
             .map(|file| Arc::clone(file) as _)
             .collect()
@@ -253,7 +252,10 @@ impl Files for RecordFiles {
     }
 
     fn remove_unused(&self) {
-        let unused: Vec<_> = lock(&self.0.files)
+        let unused: Vec<_> = self
+            .0
+            .files
+            .lock()
             .extract_if(.., |_, file| Arc::strong_count(file) == 1)
             .collect();
         if !unused.is_empty() {
@@ -280,7 +282,7 @@ impl Files for RecordFiles {
     }
 
     fn damaged(&self) -> Vec<FileId> {
-        lock(&self.0.damaged).iter().copied().collect()
+        self.0.damaged.lock().iter().copied().collect()
     }
 
     fn sizes(&self) -> Sizes {
@@ -290,7 +292,7 @@ impl Files for RecordFiles {
 
 impl RecordFile {
     fn opened(&self) -> io::Result<Arc<fs::File>> {
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         let file = open.clone().map_or_else(
             || open_patiently(|| fs::File::open(&self.path)).map(Arc::new),
             Ok,
@@ -315,7 +317,7 @@ impl RecordFile {
     }
 
     fn close(&self) {
-        OPEN_FILES.fetch_sub(lock(&self.open).take().is_some().into(), Ordering::Relaxed);
+        OPEN_FILES.fetch_sub(self.open.lock().take().is_some().into(), Ordering::Relaxed);
     }
 }
 
@@ -332,8 +334,8 @@ impl File for RecordFile {
 
     fn mark_damaged(&self) {
         // The repair relies on searches failing where the disk does.
-        *lock(&self.cache) = BlockCache::default();
-        if lock(&self.damaged).insert(self.id) {
+        *self.cache.lock() = BlockCache::default();
+        if self.damaged.lock().insert(self.id) {
             tracing::warn!(file = %self.path.display(), "a file of records is damaged or unreadable; its repair begins, but check the disk");
             self.set_verified_at(0);
         }
@@ -344,7 +346,7 @@ impl File for RecordFile {
         reason = "it is compared with the times that the file system gives to files"
     )]
     fn mark_verified(&self) {
-        lock(&self.damaged).remove(&self.id);
+        self.damaged.lock().remove(&self.id);
         self.set_verified_at(nanoseconds(SystemTime::now()));
     }
 
@@ -368,13 +370,13 @@ impl File for RecordFile {
         length: usize,
         is_intact: fn(&[u8]) -> bool,
     ) -> Result<Bytes, FileError> {
-        if let Some(bytes) = lock(&self.cache).get(self.id, offset, length) {
+        if let Some(bytes) = self.cache.lock().get(self.id, offset, length) {
             return Ok(bytes);
         }
         let bytes = Some(self.read(offset, length)?)
             .filter(|bytes| is_intact(bytes))
             .ok_or(FileError::Damaged(self.id))?;
-        lock(&self.cache).insert(self.id, offset, &bytes);
+        self.cache.lock().insert(self.id, offset, &bytes);
         Ok(bytes)
     }
 
@@ -388,7 +390,7 @@ impl File for RecordFile {
             // It stays open, so that the repair can save its entries.
             return Err(FileError::Damaged(self.id));
         }
-        if is_pass || (lock(&self.damaged).contains(&self.id) && self.path.exists()) {
+        if is_pass || (self.damaged.lock().contains(&self.id) && self.path.exists()) {
             self.close();
         }
         match self
@@ -443,7 +445,7 @@ impl NewFile for TemporaryFile {
         let folder = Arc::clone(&self.folder);
         let mut finish = || {
             self.file.sync_all()?;
-            let _changing = lock(&folder.changing);
+            let _changing = folder.changing.lock();
             folder.check_open()?;
             self.path
                 .iter()
@@ -549,7 +551,7 @@ mod tests {
         let id = write(&files, b"content").id();
         files.remove(id);
         assert!(files.0.path_of(id).exists());
-        lock(&files.0.files).clear();
+        files.0.files.lock().clear();
         files.remove(id);
         assert!(!files.0.path_of(id).exists());
     }

@@ -5,7 +5,7 @@
 //! with another index gets it at once.
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_sections::Datacenters;
@@ -13,6 +13,7 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::view::Condition;
 use http::StatusCode;
 use imbl::ordmap::DiffItem;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{sleep_until, timeout};
 
@@ -62,7 +63,7 @@ impl Answer {
             datacenters,
             hosts,
             parts,
-        } = &mut *self.source.lock().unwrap_or_else(PoisonError::into_inner);
+        } = &mut *self.source.lock();
         let directory = Arc::clone(&request.directory.borrow());
         let mut former = std::mem::replace(hosts, query.hosts(&directory));
         let mut has_changed = self.current.borrow().0 == 0;
@@ -133,7 +134,7 @@ async fn check_age(request: &Request<'_>) -> Result<(), Refusal> {
 
 impl AnswerCache {
     fn fresh(&self, query: &Query, request: &Request<'_>) -> Arc<Answer> {
-        let answers = || self.answers.lock().unwrap_or_else(PoisonError::into_inner);
+        let answers = || self.answers.lock();
         let answer = Arc::clone(answers().by_query.entry(query.clone()).or_default());
         let is_new = answer.current.borrow().0 == 0;
         answer.refresh(query, request);

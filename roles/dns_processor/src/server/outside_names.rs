@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -55,7 +55,7 @@ pub(super) struct KnownAddresses {
 impl OutsideNames {
     /// The addresses of a name. Starts a lookup if one is due.
     pub(super) fn get(&self, name: DnsName) -> KnownAddresses {
-        let mut cache = self.cache();
+        let mut cache = self.cache.lock();
         let known = cache.get(name, Instant::now());
         if !cache.queue.is_empty() {
             self.requested.notify_one();
@@ -70,7 +70,7 @@ impl OutsideNames {
 
     /// Describes the names that clients ask for in vain.
     pub(super) fn problems(&self) -> Vec<String> {
-        self.cache().problems(Instant::now())
+        self.cache.lock().problems(Instant::now())
     }
 
     /// Runs the lookups. Never returns.
@@ -80,7 +80,7 @@ impl OutsideNames {
         sweeps.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             while lookups.len() < MAX_LOOKUPS {
-                let Some(name) = self.cache().queue.pop_front() else {
+                let Some(name) = self.cache.lock().queue.pop_front() else {
                     break;
                 };
                 // Not supervised: a name without a result is forgotten, and then looked up again.
@@ -88,17 +88,13 @@ impl OutsideNames {
             }
             tokio::select! {
                 () = self.requested.notified() => {}
-                _ = sweeps.tick() => self.cache().forget_unused(Instant::now()),
+                _ = sweeps.tick() => self.cache.lock().forget_unused(Instant::now()),
                 Some(Ok((addresses, name))) = lookups.join_next() => {
-                    self.cache().store(&name, addresses, Instant::now());
+                    self.cache.lock().store(&name, addresses, Instant::now());
                     self.finished.send_replace(());
                 }
             }
         }
-    }
-
-    fn cache(&self) -> MutexGuard<'_, Cache> {
-        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

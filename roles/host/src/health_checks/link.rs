@@ -1,7 +1,6 @@
 //! What a check shares with the [listener watch](crate::listener_watch), and with rollouts.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -16,16 +15,12 @@ pub(crate) struct CheckLink {
 
 impl CheckLink {
     pub(crate) fn note_pass(&self, began_at: Instant) {
-        *self
-            .passed_at
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = Some(began_at);
+        *self.passed_at.lock() = Some(began_at);
     }
 
     pub(crate) fn has_passed_since(&self, time: Instant) -> bool {
         self.passed_at
             .lock()
-            .unwrap_or_else(PoisonError::into_inner)
             .is_some_and(|passed_at| passed_at >= time)
     }
 

@@ -1,13 +1,16 @@
 //! Where a redirect leads a health check.
 
-use std::fmt::Write as _;
+use percent_encoding::{AsciiSet, CONTROLS, percent_encode};
 
 use crate::file::check_url::{CheckUrl, Scheme};
+
+/// Some servers send spaces or UTF-8.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ');
 
 /// Resolves the header `Location` of a response from `base` (RFC 3986, section 5.2). `None` unless
 /// it leads to a valid URL of HTTP.
 pub(crate) fn target(base: &CheckUrl, location: &[u8]) -> Option<CheckUrl> {
-    let location = percent_encoded(location);
+    let location = percent_encode(location, ENCODED).to_string();
     let reference = location.split('#').next().unwrap_or_default();
     let base_path = base.path.split('?').next().unwrap_or_default();
     let origin = format!("{}://{}", base.scheme.name(), base.address);
@@ -35,19 +38,6 @@ pub(crate) fn is_same_server(check: &CheckUrl, target: &CheckUrl) -> bool {
         (Scheme::Http, Scheme::Https) => check.host().eq_ignore_ascii_case(target.host()),
         (before, after) => before == after && check.address.eq_ignore_ascii_case(&target.address),
     }
-}
-
-/// Some servers send spaces or UTF-8.
-fn percent_encoded(bytes: &[u8]) -> String {
-    let mut text = String::new();
-    for byte in bytes {
-        if byte.is_ascii_graphic() {
-            text.push(char::from(*byte));
-        } else {
-            write!(text, "%{byte:02X}").expect("a string takes any text");
-        }
-    }
-    text
 }
 
 /// Removes the segments `.` and `..` from a path that starts with a slash, and keeps its query.

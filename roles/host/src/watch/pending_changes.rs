@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use notify::event::{AccessKind, AccessMode, ModifyKind, RenameMode};
 use notify::{Event, EventKind};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::scan::FilesToRead;
@@ -62,7 +63,7 @@ impl SharedPendingChanges {
 
     /// `None` unless a single host file has changed, and its writer has finished.
     pub(super) fn one_saved_file(&self) -> Option<Saved> {
-        let changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let changes = self.changes.lock();
         let FilesToRead::Changed(paths) = &changes.files else {
             return None;
         };
@@ -70,28 +71,25 @@ impl SharedPendingChanges {
         if changes.is_folder_replaced || host_files != 1 {
             return None;
         }
-        *self.saved.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.saved.lock()
     }
 
     /// Removes and returns the pending changes.
     pub(super) fn take(&self) -> PendingChanges {
-        let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut changes = self.changes.lock();
         std::mem::replace(&mut changes, PendingChanges::none())
     }
 
     /// Replaces the symbolic links whose targets count as changes of the directory. Returns the
     /// previous ones.
     pub(super) fn set_symlinks(&self, symlinks: Symlinks) -> Symlinks {
-        std::mem::replace(
-            &mut self.symlinks.lock().unwrap_or_else(PoisonError::into_inner),
-            symlinks,
-        )
+        std::mem::replace(&mut self.symlinks.lock(), symlinks)
     }
 
     /// Adds an event of `folder`, its parent, or the target directory of a link.
     pub(super) fn add(&self, event: notify::Result<Event>, folder: &Path) {
-        let symlinks = self.symlinks.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let symlinks = self.symlinks.lock();
+        let mut changes = self.changes.lock();
         let saved = event.as_ref().ok().and_then(end_of_saving);
         let is_change = match event {
             // Events may be missing: there was an error, or the kernel's queue was full.
@@ -103,7 +101,7 @@ impl SharedPendingChanges {
             }),
         };
         if is_change {
-            *self.saved.lock().unwrap_or_else(PoisonError::into_inner) = saved;
+            *self.saved.lock() = saved;
             self.added.notify_one();
         }
     }

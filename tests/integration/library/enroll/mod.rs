@@ -144,7 +144,7 @@ async fn each_invalid_enrollment_has_its_own_error() {
     let cluster = Cluster::with_enrollment(DAY).await;
     let token = cluster.token(admit_hosts(), 5).await;
     let folder = tempfile::tempdir().unwrap();
-    let foreign = JoinToken::generate(Fingerprint([9; 32]), token.addresses()).unwrap();
+    let foreign = JoinToken::generate(Fingerprint([9; 32]), token.addresses());
     let refused = enroll(
         folder.path(),
         &foreign,
@@ -158,7 +158,7 @@ async fn each_invalid_enrollment_has_its_own_error() {
         "{refused:?}"
     );
 
-    let made_up = JoinToken::generate(token.ca_fingerprint(), token.addresses()).unwrap();
+    let made_up = JoinToken::generate(token.ca_fingerprint(), token.addresses());
     let refused = enroll(
         folder.path(),
         &made_up,

@@ -9,6 +9,7 @@ use super::*;
 use crate::groups::Access;
 use crate::groups::replica::program::MAX_JOB_TIME;
 use crate::ids::RequestId;
+use crate::wire::command::Proposal;
 
 /// Remembers the last command, which also says how its snapshot fails.
 #[derive(Clone, Default)]

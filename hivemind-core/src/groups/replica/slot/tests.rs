@@ -13,6 +13,7 @@ use imbl::OrdMap;
 use super::*;
 use crate::groups::channel::{Batch, BatchOutcome};
 use crate::regions::{DEFAULT_TABLE, NewRecord, RegionState, StreamName, Subject};
+use crate::wire::command::Proposal;
 
 pub(super) type Voter<D = RegionState> = (ReplicaSlot<D>, TestContext);
 

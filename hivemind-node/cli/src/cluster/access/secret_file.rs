@@ -79,12 +79,7 @@ impl SecretFile {
             found.is_file() && found.uid() == rustix::process::geteuid().as_raw()
         };
         if !fs::symlink_metadata(&self.proposal).is_ok_and(is_own) {
-            let line = format!(
-                "{}\n",
-                CredentialSecret::generate()
-                    .map_err(CliError::refused)?
-                    .line()
-            );
+            let line = format!("{}\n", CredentialSecret::generate().line());
             atomic_file::replace(&self.proposal, line.as_bytes())
                 .map_err(|error| unwritable(&self.path, &error))?;
         }

@@ -81,13 +81,13 @@ pub(crate) async fn ui(
     };
     let listener = hivemind_base::net::listen(wanted).map_err(taken)?;
     let address = listener.local_addr().map_err(taken)?;
-    let secret = || random_id().map(|id| format!("{id:032x}"));
+    let secret = || format!("{:032x}", random_id());
     let proxy = Arc::new(Proxy {
         client,
         port: address.port(),
-        link_secret: secret()?,
+        link_secret: secret(),
         is_link_used: AtomicBool::new(false),
-        pass: secret()?,
+        pass: secret(),
     });
     let link = format!("http://{address}/#once={}", proxy.link_secret);
     printer.data(&json!({ "url": link }), |_| format!("{link}\n"))?;

@@ -110,7 +110,7 @@ async fn watch_consumer(
             .await?
             .max(1),
     );
-    let reader = Reader::new(client, &args.stream, consumer, ack_timeout, printer)?;
+    let reader = Reader::new(client, &args.stream, consumer, ack_timeout, printer);
     let signals = StopSignals::all()?;
     let work = async {
         match &args.exec {

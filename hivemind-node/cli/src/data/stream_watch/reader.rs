@@ -54,9 +54,9 @@ impl<'a> Reader<'a> {
         consumer: &'a StreamName,
         ack_timeout: Duration,
         printer: &'a Printer,
-    ) -> Result<Self, CliError> {
-        let id = format!("{:032x}", random_id()?);
-        Ok(Reader {
+    ) -> Self {
+        let id = format!("{:032x}", random_id());
+        Reader {
             client,
             printer,
             id,
@@ -67,7 +67,7 @@ impl<'a> Reader<'a> {
             settled: RefCell::default(),
             has_settled: Notify::new(),
             taking: RefCell::default(),
-        })
+        }
     }
 
     /// Waits for up to `max` records. If this is cancelled, [`Reader::return_late_records`] returns

@@ -241,11 +241,9 @@ impl Folders {
             .all
             .iter()
             .find_map(|folder| sealed_ca_key(&folder.path, passphrase));
-        sealed
-            .ok_or_else(|| {
-                CliError::refused("no readable key of the CA was found; omit --with-ca-key")
-            })?
-            .map_err(CliError::refused)
+        sealed.ok_or_else(|| {
+            CliError::refused("no readable key of the CA was found; omit --with-ca-key")
+        })
     }
 
     /// The head of the backup, without the key of the CA.

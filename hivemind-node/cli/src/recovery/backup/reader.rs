@@ -6,13 +6,14 @@ use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Read as _, Seek as
 use std::ops::Range;
 use std::os::fd::AsFd as _;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use hivemind_core::machine::newer_snapshot_format;
 use hivemind_core::storage::{File, FileError, FileId, Files, Job, NewFile, Sizes};
 use hivemind_runtime::backup::{BackupFile, BackupFileError, BackupScanner};
 use hivemind_storage::checksummed_file::has_right_checksum;
+use parking_lot::Mutex;
 
 use super::encryption::{Content, DAMAGED, DecryptionArgs, is_armored, is_encrypted};
 use crate::error::CliError;
@@ -194,7 +195,7 @@ struct Reader {
 
 impl Records {
     pub(crate) fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        let mut reader = self.reader.lock().expect("no read panics");
+        let mut reader = self.reader.lock();
         match reader
             .position
             .take()
@@ -281,7 +282,7 @@ impl File for FileInBackup {
         if !self.backup.is_armored {
             return self.read_in_place(offset, length);
         }
-        let mut last_file = self.backup.last_file.lock().expect("no read panics");
+        let mut last_file = self.backup.last_file.lock();
         let content = match last_file.take().filter(|(id, _)| *id == self.id) {
             Some((_, content)) => content,
             None => self.read_in_place(0, self.id.bytes as usize)?,

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::env::VarError;
 use std::fs;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_api::key_escape::{stored_key, unescape};
 use hivemind_api::registry::EntryName;
@@ -16,6 +16,7 @@ use hivemind_base::template::Template;
 use hivemind_client::internal::PROTECTED;
 use hivemind_core::regions::Subject;
 use hivemind_sections::catalog::{Distance, names, nearest};
+use parking_lot::Mutex;
 use serde_json::{Map, Value};
 
 use super::followers::Lists;
@@ -68,18 +69,16 @@ struct Reads {
 }
 
 impl Reader {
-    fn state(&self) -> MutexGuard<'_, Reads> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn wait_for<T>(&self, source: Source) -> Result<T, String> {
-        self.state().missing = Some(source);
+        self.state.lock().missing = Some(source);
         Err(String::new())
     }
 
     /// The items of a source whose keys begin with `prefix`.
     fn items(&self, source: Source, prefix: &str) -> Result<Vec<Value>, String> {
-        if self.state().used.insert(source.clone()) && self.state().used.len() > MAX_SOURCES {
+        if self.state.lock().used.insert(source.clone())
+            && self.state.lock().used.len() > MAX_SOURCES
+        {
             return Err(format!(
                 "a template can use {MAX_SOURCES} keys, prefixes and entries; read many keys at once with keys(PREFIX)"
             ));
@@ -92,8 +91,8 @@ impl Reader {
         let prefix = format!("{label}/");
         if !self.lists.contains_key(&Source::Services) {
             let source = Source::Service(label);
-            self.state().single_services.insert(source.clone());
-            if self.state().single_services.len() <= MAX_SINGLE_SERVICES {
+            self.state.lock().single_services.insert(source.clone());
+            if self.state.lock().single_services.len() <= MAX_SINGLE_SERVICES {
                 return self.read(source, &prefix);
             }
         }
@@ -269,7 +268,7 @@ pub(super) fn render(
             .map_err(|error| format!("{error}; correct the template: the last output stays"))
     };
     let rendered = render();
-    let reads = std::mem::take(&mut *reader.state());
+    let reads = std::mem::take(&mut *reader.state.lock());
     let of_keys = reads
         .used
         .iter()

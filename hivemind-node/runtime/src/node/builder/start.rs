@@ -23,12 +23,11 @@ use hivemind_core::wire::access::AdmissionPolicy;
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::Location;
 use hivemind_core::{Source, SourceState};
-use hivemind_pki::node_keys::KeyError;
+use hivemind_pki::random_bytes;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_sections::{HostSection, RemoteServices, Section, ServiceSection};
 use hivemind_storage::Storage;
 use hivemind_transport::{Transport, TransportSettings};
-use ring::rand::{SecureRandom, SystemRandom};
 use tokio::runtime::Handle;
 
 use super::{InvalidName, NodeBuilder};
@@ -146,7 +145,7 @@ impl NodeBuilder {
                 },
                 ca_keys,
                 seeds: self.seeds,
-                rng_seed: random_number()?,
+                rng_seed: u64::from_be_bytes(random_bytes()),
                 certify_addresses: self.certify_addresses,
             };
             spawn_certificate_tasks(&node, tasks);
@@ -167,7 +166,7 @@ impl NodeBuilder {
     }
 
     fn prepare_new_cluster(&mut self) -> Result<(), NodeStartError> {
-        let authority = CertificateAuthority::new(ClusterId(random_number()?))?;
+        let authority = CertificateAuthority::new(ClusterId(u64::from_be_bytes(random_bytes())))?;
         self.identity = IdentitySource::DataFolder(FirstCertificate::NewCluster(authority.into()));
         self.settings.control.admission = AdmissionPolicy::Enrolled;
         Ok(())
@@ -285,16 +284,16 @@ impl NodeBuilder {
         Ok((profile, storage, recovered))
     }
 
-    fn cluster_bootstrap(&self, profile: &Profile) -> Result<Option<ClusterBootstrap>, KeyError> {
+    fn cluster_bootstrap(&self, profile: &Profile) -> Option<ClusterBootstrap> {
         // A node that a token has admitted must not start a second cluster under the same id.
         let was_enrolled = !profile.first_voters.is_empty();
         if !self.bootstrap || (self.is_founder && was_enrolled) {
-            return Ok(None);
+            return None;
         }
-        Ok(Some(ClusterBootstrap {
+        Some(ClusterBootstrap {
             cluster: profile.cluster,
-            tag: random_number()?,
-        }))
+            tag: u64::from_be_bytes(random_bytes()),
+        })
     }
 
     fn choose_addresses(&self, profile: &Profile) -> Result<AdvertisedAddresses, NodeStartError> {
@@ -319,7 +318,7 @@ impl NodeBuilder {
         storage: Storage,
         recovered: RecoveredState,
     ) -> Result<(Node, Vec<SocketAddr>), NodeStartError> {
-        let bootstrap = self.cluster_bootstrap(profile)?;
+        let bootstrap = self.cluster_bootstrap(profile);
         let advertised = self.choose_addresses(profile)?;
         let transport_settings = TransportSettings {
             features: self.settings.features.clone(),
@@ -331,7 +330,7 @@ impl NodeBuilder {
         };
         let addresses = advertised.with_port(transport.local_addr().port());
 
-        let seed = random_number()?;
+        let seed = u64::from_be_bytes(random_bytes());
         let started_roles = match StartedRoles::start(
             &mut self.roles,
             &profile.name,
@@ -539,12 +538,4 @@ async fn find_other_instance(
         driver.check_at_first_frame(former_addresses);
     }
     None
-}
-
-fn random_number() -> Result<u64, KeyError> {
-    let mut bytes = [0; 8];
-    SystemRandom::new()
-        .fill(&mut bytes)
-        .map_err(|_| KeyError::NoRandomness)?;
-    Ok(u64::from_be_bytes(bytes))
 }

@@ -8,7 +8,6 @@
 //! A failed turn of a version before 0.1.5 is the exception: its drain stays.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use hivemind_core::machine::Phase;
@@ -16,6 +15,7 @@ use hivemind_core::wire::run::RunId;
 use hivemind_sections::ServiceRegistry;
 use hivemind_sections::catalog::{ChangeRequest, RolloutStage};
 use hivemind_types::{Standing, TurnFacts, TurnPlan, plan_turn};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
@@ -50,19 +50,14 @@ impl LeftDrains {
     /// of the drain for the decision of an operator.
     pub(super) fn leave_to_turn(&self, service: &str, time: Duration) {
         let now = Instant::now();
-        let mut guarded_until = self.guarded_until();
+        let mut guarded_until = self.guarded_until.lock();
         guarded_until.retain(|_, until| *until > now);
         guarded_until.insert(service.to_owned(), now + time);
         self.has_drained.notify_one();
     }
 
-    fn guarded_until(&self) -> MutexGuard<'_, BTreeMap<String, Instant>> {
-        let locked = self.guarded_until.lock();
-        locked.unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn is_guarded(&self, service: &str) -> bool {
-        let until = self.guarded_until().get(service).copied();
+        let until = self.guarded_until.lock().get(service).copied();
         until.is_some_and(|until| until > Instant::now())
     }
 

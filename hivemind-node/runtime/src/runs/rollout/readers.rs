@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Services};
@@ -15,6 +15,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
 use hivemind_types::Substitutes;
+use parking_lot::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -112,7 +113,8 @@ impl Readers {
         if is_aboard && matches!(&query, Query::Service(query) if !query.is_full_survey) {
             readers.retain(|reader| reader.site() == view.site());
         }
-        self.idle()
+        self.idle
+            .lock()
             .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
         let query = Arc::new(query);
         let mut answers = JoinSet::new();
@@ -148,7 +150,7 @@ impl Readers {
     }
 
     async fn ask(self, reader: MemberInfo, query: Arc<Query>) -> io::Result<ReaderState> {
-        let idle = self.idle().remove(&reader.node);
+        let idle = self.idle.lock().remove(&reader.node);
         if let Some(connection) = idle
             && let Ok(state) = self.ask_over(connection, &reader, &query).await
         {
@@ -174,12 +176,8 @@ impl Readers {
             Query::Host(query) => read_host(&mut connection, reader, query).await?,
         };
         connection.close_if_idle(IDLE_TIME, ());
-        self.idle().insert(reader.node, connection);
+        self.idle.lock().insert(reader.node, connection);
         Ok(state)
-    }
-
-    fn idle(&self) -> MutexGuard<'_, BTreeMap<NodeId, Connection>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -9,13 +9,14 @@
 //! was under way stops nothing: it was probably an ordinary restart.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::wire::run::{End, RunId};
 use hivemind_records::TurnChange;
 use hivemind_sections::catalog::{Change, ChangeRequest, HostServices, Target};
 use hivemind_types::Standing;
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
@@ -77,11 +78,6 @@ impl Releases {
         }
     }
 
-    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Release>> {
-        let locked = self.by_service.lock();
-        locked.unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Changes the release of this run, unless another one has replaced it meanwhile.
     fn update<T>(
         &self,
@@ -89,7 +85,7 @@ impl Releases {
         run: RunId,
         change: impl FnOnce(&mut Release) -> T,
     ) -> Option<T> {
-        let mut all = self.all();
+        let mut all = self.by_service.lock();
         let release = all.get_mut(service).filter(|release| release.run == run)?;
         Some(change(release))
     }
@@ -107,13 +103,14 @@ impl Releases {
             next_request: now + QUIET_INTERVAL,
             fault: fault.flatten(),
         };
-        self.all().insert(service.to_owned(), release);
+        self.by_service.lock().insert(service.to_owned(), release);
         self.has_begun.notify_one();
     }
 
     /// Ends the watch of any other rollout, because `run` is about to restart the instances.
     pub(super) fn end_others(&self, service: &str, run: RunId) {
-        self.all()
+        self.by_service
+            .lock()
             .retain(|watched, release| watched != service || release.run == run);
     }
 
@@ -170,7 +167,7 @@ impl Releases {
     async fn keep_looking(&self) {
         loop {
             let seq = self.node.status().machine.own_seq;
-            let releases = self.all().clone();
+            let releases = self.by_service.lock().clone();
             let mut pause = QUIET_INTERVAL;
             for (service, release) in &releases {
                 match Box::pin(self.look(service, release)).await {
@@ -231,11 +228,12 @@ impl Releases {
 
     async fn keep_reporting(&self) {
         loop {
-            let releases = self.all().clone();
+            let releases = self.by_service.lock().clone();
             for (service, release) in &releases {
                 let is_due = release.fault.is_some() || Instant::now() >= release.next_request;
                 if is_due && !Box::pin(self.report(service, release)).await {
-                    self.all()
+                    self.by_service
+                        .lock()
                         .retain(|watched, own| watched != service || own.run != release.run);
                 }
             }

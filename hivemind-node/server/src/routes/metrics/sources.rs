@@ -1,7 +1,7 @@
 //! Collects the metrics for a scrape. A voter also asks other members.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_api::model::MemberState;
@@ -187,11 +187,7 @@ fn choose_members(
     app: &AppState,
     view: &View,
 ) -> BTreeMap<NodeId, Arc<CachedFetch<MemberMetrics>>> {
-    let mut fetches = app
-        .scrape_cache
-        .members
-        .lock()
-        .unwrap_or_else(PoisonError::into_inner);
+    let mut fetches = app.scrape_cache.members.lock();
     fetches.retain(|node, _| view.cluster_state.is_member(*node));
     let can_answer = |node: &NodeId| {
         *node != view.node && seems_to_run(view, *node) && !view.cluster_state.is_behind_nat(*node)

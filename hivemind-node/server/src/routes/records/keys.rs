@@ -1,6 +1,5 @@
 //! The keys of a table.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use axum::http::header;
@@ -339,13 +338,7 @@ async fn delete_keys(
 /// A log would accept a key as a subject, but not keep it.
 async fn refuse_log(request: &RequestContext, table: &StreamName) -> Result<(), ApiError> {
     let region = &request.options.region;
-    let known = || {
-        request
-            .app
-            .known_tables
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    };
+    let known = || request.app.known_tables.lock();
     let is_recent = |seen: &Instant| seen.elapsed() < KNOWN_TABLE_TIME;
     if table.as_str() == DEFAULT_TABLE
         || known()

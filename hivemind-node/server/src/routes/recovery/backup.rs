@@ -211,9 +211,7 @@ fn backup_error(view: &View, error: &StartBackupError) -> ApiError {
         NodeBackupError::Read(ReadError::Unavailable) => {
             ApiError::new(ApiErrorKind::NoQuorum, error.to_string())
         }
-        NodeBackupError::Read(_) | NodeBackupError::Randomness(_) => {
-            ApiError::new(ApiErrorKind::Unavailable, error.to_string())
-        }
+        NodeBackupError::Read(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
         NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
             ApiError::new(ApiErrorKind::Conflict, error.to_string())
         }

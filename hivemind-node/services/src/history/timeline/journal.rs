@@ -4,11 +4,12 @@ use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_core::time::Timestamp;
 use hivemind_runtime::{DiskBudget, DiskUse};
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::selection::Selection;
@@ -72,13 +73,9 @@ impl Journal {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, Entries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds an entry, unless there is one with its id.
     pub fn add(&self, entry: TimelineEntry) {
-        let mut entries = self.lock();
+        let mut entries = self.entries.lock();
         let Err(index) = entries.binary_search_by(|(_, known)| known.id.cmp(&entry.id)) else {
             return;
         };
@@ -98,7 +95,7 @@ impl Journal {
 
     /// The entries that came after the first `seen` ones, the oldest first. Updates `seen`.
     pub fn added_after(&self, seen: &mut u64) -> Vec<Arc<TimelineEntry>> {
-        let entries = self.lock();
+        let entries = self.entries.lock();
         let known = std::mem::replace(seen, *self.added.borrow());
         let new = entries
             .iter()
@@ -113,7 +110,7 @@ impl Journal {
     /// A page with the selected entries.
     pub fn page(&self, selection: &Selection, now: Timestamp) -> Timeline {
         let mut page = selection.empty_page(now);
-        let entries = self.lock();
+        let entries = self.entries.lock();
         let entries = entries.iter().rev().map(|(_, entry)| &**entry);
         selection.add_to(
             &mut page,
@@ -128,7 +125,7 @@ impl Journal {
         let Some(file) = &self.file else {
             return Ok(());
         };
-        let mut file = file.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = file.lock();
         let result = self.write(&mut file, now, budget);
         result.map_err(|error| {
             format!(
