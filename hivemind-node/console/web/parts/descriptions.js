@@ -56,8 +56,6 @@ export function dnsZones() {
   // A server that is down may have missed a change of the zone.
   const running = servers.filter(({ reachable }) => reachable);
   const zones = (running.length ? running : servers).flatMap(({ dns_zone }) => dns_zone?.slice(0, -1) ?? []);
-  const reason = servers.length
-    ? "unknown: no DNS server has reported its zone yet"
-    : "none: no host has the role `dns_processor`";
+  const reason = servers.length ? "unknown: no DNS server has reported its zone yet" : "none: no host has the role `dns_processor`";
   return { zones: [...new Set(zones)], reason };
 }
