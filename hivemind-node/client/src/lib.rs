@@ -16,6 +16,7 @@ mod node_access;
 mod own_instances;
 mod queue;
 
+mod registry_names;
 mod renewals;
 mod request;
 mod retry;

@@ -7,7 +7,7 @@ use hivemind_sections::catalog::is_site_local;
 use hivemind_sections::{HostSection, Section as _};
 use hivemind_types::view::View;
 
-use crate::lock::table::registry;
+use crate::registry_names::registry;
 use crate::sending::Requests as _;
 use crate::{ClientError, NewRecord, RegionClient, Revision};
 

@@ -15,8 +15,8 @@ use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use crate::lock::table::{entry_name, registry};
 use crate::own_instances::{mark_if_private, put_own_instance};
+use crate::registry_names::{entry_name, registry};
 use crate::renewals::DEFAULT_TTL;
 use crate::sending::Requests as _;
 use crate::sharers::Share;

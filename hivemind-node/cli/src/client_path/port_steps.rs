@@ -267,7 +267,7 @@ mod tests {
         ] {
             let instance = json!({
                 "id": "web:80", "name": "web", "host": "web1", "port": 80, "tags": [], "addresses": [], "state": "reachable",
-                "status": status, "awaits_check": awaits_check, "weight": 1, "served": true,
+                "status": status, "awaits_check": awaits_check, "weight": 1, "served": true, "all_tags": [], "meta": {}, "checks": {},
             });
             let instance = serde_json::from_value(instance).unwrap();
             assert_eq!(judge_open_port(&instance).0, outcome, "{status}");

@@ -259,6 +259,7 @@ mod tests {
         let mut fields = json!({
             "id": "db", "name": "my-db", "written_name": "my_db", "host": "db1", "port": 5432, "tags": ["primary"],
             "addresses": ["10.0.0.1"], "state": "reachable", "status": "passing", "weight": 1, "served": true,
+            "all_tags": ["primary"], "meta": {}, "checks": {},
         });
         for (name, value) in changes.as_object().unwrap() {
             fields[name] = value.clone();
@@ -269,11 +270,11 @@ mod tests {
     #[test]
     fn a_name_is_emptied_unless_its_clients_can_use_another_instance() {
         for (other, emptied) in [
-            (json!({ "tags": ["PRIMARY"] }), None),
+            (json!({ "all_tags": ["PRIMARY"] }), None),
             (json!({ "status": "warning" }), None),
             (json!({ "status": "unknown", "kept": true }), None),
             (json!({ "addresses": [], "host_name": "a.org" }), None),
-            (json!({ "tags": ["replica"] }), Some("primary")),
+            (json!({ "all_tags": ["replica"] }), Some("primary")),
             (json!({ "name": "web" }), Some("my_db")),
             (json!({ "written_name": null }), Some("my_db")),
             (json!({ "status": "failing" }), Some("my_db")),

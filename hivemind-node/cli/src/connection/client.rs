@@ -729,7 +729,7 @@ mod tests {
     /// A service whose texts set the terminal title, clear the screen and add a table row.
     const ATTACK: &str = r#"{"services":[{"name":"web\u001b]0;pwned\u0007\u001b[2J\nmail  web1  reachable","id":"a","host":"evil","member_id":"1.1","port":80,
         "tags":["\u009b31m","\u202egnp"],"addresses":["10.0.0.1"],"state":"reachable",
-        "status":"passing","weight":1,"served":true}],"total":1,"complete":true}"#;
+        "status":"passing","weight":1,"served":true,"all_tags":[],"meta":{},"checks":{}}],"total":1,"complete":true}"#;
 
     #[test]
     fn texts_of_other_hosts_cannot_control_the_terminal_or_forge_table_rows() {

@@ -8,7 +8,7 @@ use hivemind_records::{Fence, Refusal, requests};
 
 use super::key_client::whole;
 use crate::keys::key_client::KeyClient;
-use crate::lock::table::registry;
+use crate::registry_names::registry;
 use crate::sending::Requests as _;
 use crate::{ClientError, Consistency, Revision, StreamName};
 use hivemind_records::{MAX_STEPS, Outcome, Transaction};

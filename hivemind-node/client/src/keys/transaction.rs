@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::fenced_transaction::{FencedTransaction, LockStep};
 use crate::keys::to_json;
-use crate::lock::table::lock_name;
+use crate::registry_names::lock_name;
 use crate::transport::http_client::parse;
 use crate::transport::http_records::{check_sizes, record};
 use crate::unique_id::unique_id;

@@ -1,6 +1,6 @@
 //! Locks, and the election of a leader with one.
 
-pub(crate) mod table;
+mod table;
 mod wait_queue;
 
 use std::future::pending;
@@ -9,8 +9,9 @@ use std::time::Duration;
 use hivemind_api::registry::EntryName;
 use tokio::time::{Instant, sleep, timeout};
 
-use self::table::{Contender, Holder, entry_name, lock_name};
+use self::table::{Contender, Holder};
 use self::wait_queue::{QueueEntry, QueueStatus};
+use crate::registry_names::{entry_name, lock_name};
 use crate::renewals::{DEFAULT_TTL, Lost, Renewals, check_ttl, now};
 use crate::sending::BoxFuture;
 use crate::stop::Stop;

@@ -10,6 +10,7 @@ use hivemind_records::{Query, requests};
 use serde_json::json;
 
 use crate::key_pages::RecordSelection;
+use crate::registry_names::registry;
 use crate::renewals::Lease;
 use crate::request::ApiRequest;
 use crate::routes::{self, Route};
@@ -19,20 +20,8 @@ use crate::unique_id::unique_id;
 use crate::watcher::cursor::WatchCursor;
 use crate::{
     ClientError, Consistency, NewRecord, ReadStart, Records, RegionClient, Revision, StreamConfig,
-    StreamName, SubjectFilter, milliseconds,
+    SubjectFilter, milliseconds,
 };
-
-pub(crate) fn registry() -> StreamName {
-    StreamName::new(TABLE).expect("a valid name")
-}
-
-pub(crate) fn entry_name(name: &str) -> Result<EntryName, ClientError> {
-    EntryName::new(name).map_err(|error| ClientError::invalid(format!("{name:?}: {error}")))
-}
-
-pub(crate) fn lock_name(name: &str) -> Result<LockName, ClientError> {
-    LockName::new(name).map_err(|error| ClientError::invalid(format!("{name:?}: {error}")))
-}
 
 impl RegionClient {
     /// Through a node: writes a record of the registry, and creates that table if it is missing.

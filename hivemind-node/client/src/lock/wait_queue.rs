@@ -7,7 +7,8 @@ use hivemind_api::LockTurn;
 use hivemind_records::Wanted;
 use tokio::time::timeout;
 
-use super::table::{Contender, registry};
+use super::table::Contender;
+use crate::registry_names::registry;
 use crate::waiter::Waiter;
 use crate::{ClientError, HttpClient, routes};
 
