@@ -21,22 +21,39 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The hash of the secret of [`create_credential`].
 const HASH: Digest256 = Digest256([7; 32]);
 
-/// Creates the token `name`, for all kinds of nodes, valid for 100 s.
-pub(crate) fn create_token(name: &str, uses: u32) -> ControlOperation {
-    let permissions = NodePermissions {
+fn all_permissions() -> NodePermissions {
+    NodePermissions {
         roles: ["host", "subscriber"]
             .map(|name| RolePermissions::unrestricted(kind(name)))
             .into(),
         voter: true,
         grants: Grants::default(),
-    };
-    let label = Label::new(name).expect("a valid label");
+    }
+}
+
+/// Creates the token `name`, for all kinds of nodes, valid for 100 s.
+pub(crate) fn create_token(name: &str, uses: u32) -> ControlOperation {
     ControlOperation::CreateToken {
         id: keys_of(name).public(),
-        label,
-        permissions,
+        label: Label::new(name).expect("a valid label"),
+        permissions: all_permissions(),
         ttl: 100 * SECOND,
         uses,
+    }
+}
+
+/// Creates the token `name` for one host, which is forgotten after an hour of absence.
+pub(crate) fn create_ephemeral_token(name: &str) -> ControlOperation {
+    ControlOperation::CreateEphemeralToken {
+        id: keys_of(name).public(),
+        label: Label::new(name).expect("a valid label"),
+        permissions: NodePermissions {
+            voter: false,
+            ..all_permissions()
+        },
+        ttl: 100 * SECOND,
+        uses: 1,
+        forget_after: 3600 * SECOND,
     }
 }
 

@@ -16,10 +16,11 @@ use hivemind_core::wire::access::{
 };
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{FeatureName, V0_1_3};
+use hivemind_core::wire::event::Event;
+use hivemind_core::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, V0_1_3};
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
-use hivemind_membership::fixture::bootstrap;
+use hivemind_membership::fixture::{apply, bootstrap};
 use hivemind_records::{Operation, Query, QueuedBatch, QueuedEvent, Refusal, wire};
 
 use super::enrollment::enroll;
@@ -570,6 +571,10 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
     let permissions = permissions(&["append */*"]);
     let id = keys_of("t").public();
     let label = credential.label.clone();
+    let mut state = bootstrap();
+    for feature in [CREDENTIALS_2, HOSTS_2].map(FeatureName::known) {
+        apply(&mut state, &Event::FeatureEnabled { feature });
+    }
     for operation in [
         ControlOperation::CreateCredential {
             id: SHOP,
@@ -606,7 +611,7 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
             forget_after: SECOND,
         },
     ] {
-        let refusal = bootstrap().require_features_of(&operation);
+        let refusal = state.require_features_of(&operation);
         let feature = FeatureName::known(V0_1_3);
         assert_eq!(
             refusal,

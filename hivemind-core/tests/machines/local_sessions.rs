@@ -4,10 +4,10 @@ use hivemind_core::ids::RequestId;
 use hivemind_core::machine::MachineInput;
 use hivemind_core::regions::RegionState;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::V0_1_3;
 use hivemind_core::wire::timing::Timing;
 use hivemind_records::{MemberTie, Operation, Session, SessionCommand, SessionId, wire};
 
+use crate::enrollment::{create_ephemeral_token, enroll};
 use crate::network::{Network, NodeKind, seconds};
 use crate::regions::{HOSTS, cluster_of, commit, eu, region, voters};
 use crate::sites::view;
@@ -21,8 +21,7 @@ fn session_count(net: &Network) -> usize {
 }
 
 /// The site `oslo` has the region, and is partitioned. Its host `holder` has a session.
-fn after_release(net: Network) -> Network {
-    let mut net = cluster_of(net, &[]);
+fn after_release(mut net: Network) -> Network {
     for name in &HOSTS[..3] {
         net.start_in_site(name, NodeKind::RegionHost, &["v1"], "oslo", false);
     }
@@ -74,7 +73,7 @@ fn after_release(net: Network) -> Network {
 
 #[test]
 fn a_session_lasts_when_its_region_gets_a_voter_in_another_site() {
-    let mut net = after_release(Network::new());
+    let mut net = after_release(cluster_of(Network::new(), &[]));
     net.cut_site("oslo", false);
     net.run(seconds(30));
     net.start_in_site("r4", NodeKind::RegionHost, &["v1"], "bergen", false);
@@ -89,10 +88,10 @@ fn a_session_lasts_when_its_region_gets_a_voter_in_another_site() {
 
 #[test]
 fn a_session_lasts_when_its_host_loses_its_membership_at_the_end_of_an_outage() {
-    let mut net = Network::new();
-    net.settings
-        .features
-        .retain(|feature| feature.as_str() != V0_1_3);
+    // Any other host of a site would stay a dormant member.
+    let mut net = cluster_of(Network::new(), &[]);
+    commit(&mut net, "v1", create_ephemeral_token("t"));
+    commit(&mut net, "v1", enroll("t", "holder", NodeKind::Host));
     let mut net = after_release(net);
     let former = net.node("holder");
     net.kill("holder");
@@ -107,7 +106,7 @@ fn a_session_lasts_when_its_host_loses_its_membership_at_the_end_of_an_outage() 
 
 #[test]
 fn the_site_decides_about_the_session_of_a_dormant_host() {
-    let mut net = after_release(Network::new());
+    let mut net = after_release(cluster_of(Network::new(), &[]));
     let holder = net.node("holder");
     net.kill("holder");
     net.cut_site("oslo", false);

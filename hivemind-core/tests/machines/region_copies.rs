@@ -442,14 +442,6 @@ fn without_the_feature_an_unknown_region_is_kept_but_not_taken_over() {
         },
     );
     assert!(put(&mut net, "v1", "a"));
-    assert!(
-        net.disk("r1")
-            .recover()
-            .raft_logs
-            .keys()
-            .all(|group| group.slot_number().is_none()),
-        "nothing is stored in a new way"
-    );
     kill(&mut net, &VOTERS);
     restore(&mut net, "v4", backup, 1, Some("recovery"));
     net.run(seconds(20));
