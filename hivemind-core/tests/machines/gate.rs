@@ -8,7 +8,7 @@ use hivemind_core::machine::{MachineInput, Phase};
 use hivemind_core::regions::{DEFAULT_TABLE, GLOBAL, NewRecord, StreamName, Subject};
 use hivemind_core::rng::Rng;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::feature::{self, FeatureName, V0_2_0};
+use hivemind_core::wire::feature::{self, FeatureName, V0_1_5, V0_2_0};
 use hivemind_core::{ComparisonFinding, comparison};
 use hivemind_records::{Operation, wire};
 
@@ -204,6 +204,34 @@ fn voters_that_return_after_the_gate_catch_up() {
     net.restart("r3");
     net.run(seconds(40));
     assert_equal_replicas(&mut net, 0);
+}
+
+#[test]
+fn a_dormant_host_keeps_its_id() {
+    let mut net = Network::new();
+    net.settings
+        .features
+        .retain(|name| ![V0_1_5, V0_2_0].contains(&name.as_str()));
+    net.bootstrap("v1", NodeKind::Voter);
+    net.run(seconds(2));
+    for name in ["witness", "sleeper"] {
+        net.start_in_site(name, NodeKind::Host, &["v1"], "oslo", false);
+    }
+    net.run(seconds(8));
+    let id = net.node("sleeper");
+    net.kill("sleeper");
+    net.run(seconds(90));
+    assert!(view(&net, "v1").cluster_state.is_dormant(id));
+
+    // The newest feature is not part of the gate, and would take the id.
+    let feature = FeatureName::known(V0_2_0);
+    commit(&mut net, "v1", ControlOperation::HoldFeature { feature });
+    pass_gate(&mut net, "v1");
+    assert!(view(&net, "v1").cluster_state.is_dormant(id));
+    net.restart("sleeper");
+    net.run(seconds(15));
+    assert_eq!(net.node("sleeper"), id);
+    assert!(!view(&net, "v1").cluster_state.has_failed(id));
 }
 
 #[test]

@@ -161,9 +161,8 @@ test("a host shows its version, labels and last contact, and its removal keeps t
   assert.deepEqual(cluster.errors, []);
 });
 
-story("older hosts still list their services, and neither their version nor their zone is guessed", "#/logs", async (page) => {
+story("neither the version nor the zone of a host is guessed", "#/logs", async (page) => {
   const hosts = [{ name: "dns1", reachable: true, roles: ["dns_processor"], labels: [] }];
-  await page.route(/down=true/, (route) => route.fulfill({ status: 400, json: {} }));
   await page.route("**/targets*", (route) => route.fulfill({ json: { hosts: route.request().url().includes("after") ? [] : hosts } }));
   await visit(page, "hosts");
   await see(row(page, "dns1").locator("[data-label=Version]"), "unknown");

@@ -31,15 +31,16 @@ pub fn blockers(own: NodeId, state: &ClusterState) -> Vec<NodeName> {
     if !is_due(own, state) {
         return Vec::new();
     }
-    unready(state).map(|member| member.name.clone()).collect()
+    awaited(state).map(|member| member.name.clone()).collect()
 }
 
 /// The next operations. `state` includes all entries of the leader's log.
 pub(super) fn next_step(state: &ReplicatedState) -> Vec<ControlOperation> {
     let cluster = &state.cluster_state;
-    if unready(cluster).next().is_some() {
-        let updates = unready(cluster).filter_map(|member| update(member, state));
-        return updates.take(MAX_UPDATES).collect();
+    let updates = unready(cluster).filter_map(|member| update(member, state));
+    let updates = Vec::from_iter(updates.take(MAX_UPDATES));
+    if !updates.is_empty() || awaited(cluster).next().is_some() {
+        return updates;
     }
     let mut operations = Vec::new();
     for feature in GATED.map(FeatureName::known) {
@@ -70,8 +71,12 @@ fn unready(state: &ClusterState) -> impl Iterator<Item = &MemberInfo> {
         .members()
         .values()
         .map(|member| &**member)
-        .filter(|member| !state.is_dormant(member.node))
         .filter(|member| !has_features(member) || (member.site().is_some() && !state.keeps_sites()))
+}
+
+/// A dormant member that cannot be updated only loses its id.
+fn awaited(state: &ClusterState) -> impl Iterator<Item = &MemberInfo> {
+    unready(state).filter(|member| !state.is_dormant(member.node))
 }
 
 /// `None` if the update would be refused. It would only fill the log.
