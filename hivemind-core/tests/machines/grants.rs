@@ -16,12 +16,11 @@ use hivemind_core::wire::access::{
 };
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_core::wire::event::Event;
 use hivemind_core::wire::feature::{CREDENTIALS_2, FeatureName, HOSTS_2, V0_1_3};
 use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::{Operation, Query, QueuedBatch, QueuedEvent, Refusal, wire};
-use hivemind_types::testing::fixture::{apply, member, view_of};
+use hivemind_types::testing::fixture::{member, view_of};
 
 use super::enrollment::enroll;
 use super::network::{Network, NodeKind, keys_of, kind};
@@ -572,11 +571,8 @@ fn each_operation_with_a_grant_to_append_waits_for_its_feature() {
     let id = keys_of("t").public();
     let label = credential.label.clone();
     let mut first = member(1, false, 0);
-    first.features = hivemind_core::wire::feature::known();
-    let mut state = view_of([first]).cluster_state;
-    for feature in [CREDENTIALS_2, HOSTS_2].map(FeatureName::known) {
-        apply(&mut state, &Event::FeatureEnabled { feature });
-    }
+    first.features = [CREDENTIALS_2, HOSTS_2].map(FeatureName::known).into();
+    let state = view_of([first]).cluster_state;
     for operation in [
         ControlOperation::CreateCredential {
             id: SHOP,
