@@ -10,9 +10,6 @@ async fn main() -> Result<(), hivemind_node::Error> {
         .role(Services::new(|list| write_json("upstreams.json", list)))
         .start()
         .await?;
-    for member in node.joined().await?.members() {
-        println!("{}", member.name);
-    }
     node.run_until_signal().await
 }
 

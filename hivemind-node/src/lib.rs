@@ -57,11 +57,12 @@ pub use hivemind_runtime::enroll::{JoinToken, OtherSiteError, TokenError, TokenF
 pub use hivemind_runtime::testing;
 #[doc(inline)]
 pub use hivemind_runtime::{
-    AppliedEvent, ApplyStatus, CredentialSecret, DEFAULT_PORT, DEFAULT_RESTART_GRACE, Error, Feed,
-    FeedItem, JoinError, JoinTokenRequest, MembershipError, NewCredential, Node, NodeBuilder,
-    NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated, RoleReport,
-    SecretCreationError, Seed, SeedError, ServeError, Services, StateMachine, StateMachineError,
-    StateMachineVersion, StateWatch, StopReason,
+    AppliedEvent, ApplyStatus, ClusterProblems, CredentialSecret, DEFAULT_PORT,
+    DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest, Member, MemberEvent,
+    MemberWatch, MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError,
+    NodeStartError, NodeStatus, ReadError, Replicated, RoleReport, SecretCreationError, Seed,
+    SeedError, ServeError, Services, StateMachine, StateMachineError, StateMachineVersion,
+    StateWatch, StopReason,
 };
 #[doc(inline)]
 pub use hivemind_sections::{

@@ -126,12 +126,20 @@ pub const PRIVATE_REVERSE_ZONES: &[&str] = &[
 /// Give each field that you add later `#[serde(default)]`. Otherwise the sections of hosts that
 /// still run the older version are [invalid](Self::invalid).
 pub trait Section: Serialize + DeserializeOwned {
-    /// The name of the section kind.
+    /// The name of the section kind: up to 32 characters of `a-z`, `0-9`, `-` and `_`.
     const KIND: &'static str;
 
     /// The section kind, from [`KIND`](Self::KIND).
+    ///
+    /// # Panics
+    /// `KIND` is not valid.
     fn kind() -> SectionKind {
-        SectionKind::new(Self::KIND).expect("the kinds named in this crate are valid")
+        SectionKind::new(Self::KIND).unwrap_or_else(|_| {
+            panic!(
+                "`Section::KIND` is {:?}; use 1 to 32 characters of a-z, 0-9, `-` and `_`",
+                Self::KIND
+            )
+        })
     }
 
     /// Encodes the section for publishing.

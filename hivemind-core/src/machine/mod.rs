@@ -332,6 +332,7 @@ impl Machine {
             MachineInput::GroupLogsReopened { after, logs } => {
                 self.on_group_logs_reopened(after, logs)
             }
+            MachineInput::WatchMembers => self.watch_members(),
             MachineInput::RoleSettingsChanged => self.views.changed.everything = true,
             MachineInput::SourceChanged { source, state } => {
                 self.source_tracker().on_source_changed(source, state)

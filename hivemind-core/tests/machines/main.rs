@@ -33,6 +33,7 @@ mod log_failures;
 mod lost_disk;
 mod lost_entries;
 mod low_disks;
+mod member_watch;
 mod memory_disk;
 mod nat;
 mod network;

@@ -51,8 +51,15 @@ pub struct View {
 }
 
 impl View {
-    /// The members that this node knows, by id. Voters, and nodes that subscribe to sections, know
-    /// all.
+    /// Whether [`members`](Self::members) has all members. Voters, and nodes that watch members or
+    /// subscribe to sections, know all. Others know their neighbors, and a few more.
+    pub fn has_all_members(&self) -> bool {
+        self.cluster_state.is_full()
+            || self.members().count() == self.cluster_state.active_member_count()
+    }
+
+    /// The members that [this node knows](Self::has_all_members), by id, including those that
+    /// [have failed](Self::has_failed). `watch_members` of the node lists all that are alive.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
         self.cluster_state
             .members()

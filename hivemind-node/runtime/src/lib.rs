@@ -13,7 +13,7 @@
 //! | working without a quorum | `table_copies`, `event_queue`, `outbox`, `announcements` |
 //! | service discovery | `registry`, `port_probes`, `route_uses` |
 //! | disaster recovery | `backup`, `recovery` |
-//! | commands and embedded applications | `runs`, `state_machine` |
+//! | commands and embedded applications | `runs`, `member_watch`, `state_machine` |
 
 mod announcements;
 mod api_node;
@@ -28,6 +28,7 @@ mod feed;
 mod group_calls;
 mod handle;
 pub mod measurements;
+mod member_watch;
 mod migrated_folder;
 mod node;
 pub mod outbox;
@@ -87,12 +88,14 @@ pub use backup::stream::backup_failures;
 pub use driver::{AppliedEvent, NodeStatus, ProtocolRuntime, RoleReport, StopReason};
 pub use event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
 pub use feed::{Feed, FeedItem};
-pub use handle::{NodePublishError, ReadError, RegionCopy, until_offline};
+pub use handle::{NodePublishError, ReadError, RegionCopy, SurveyError, until_offline};
 pub use hivemind_storage::{DiskBudget, DiskUse};
+pub use member_watch::{Member, MemberEvent, MemberWatch};
 pub use node::{
-    CaRotationError, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError, JoinTokenRequest,
-    MembershipError, NewCredential, Node, NodeBuilder, NodeStartError, SecretCreationError,
-    ServeError, advertised_addresses, issue_credential_by, own_address,
+    CaRotationError, ClusterProblems, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError,
+    JoinTokenRequest, MembershipError, NewCredential, Node, NodeBuilder, NodeStartError,
+    SecretCreationError, ServeError, advertised_addresses, issue_credential_by,
+    keep_last_working_replica, own_address,
 };
 pub use pipeline::max_chunk_size;
 pub use reconciler::ApplyStatus;

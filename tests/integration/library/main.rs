@@ -10,6 +10,7 @@ mod embedding;
 mod enroll;
 mod hostile_peers;
 mod linearizability;
+mod membership;
 mod parsers;
 mod regions;
 mod released_code;

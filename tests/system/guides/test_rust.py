@@ -23,15 +23,17 @@ def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() ->
         return reader.sh("eu1", f"{member} | .id'")
 
     page = "docs/guides/embedding.md"
-    assert blocks_of(page, "rust")[0] in Path("examples/embedded_node.rs").read_text()
+    for block, example in zip(blocks_of(page, "rust"), ["watch_members", "embedded_node"], strict=False):
+        assert block in Path(f"examples/{example}.rs").read_text()
     with Reader(page) as reader:
         reader.cluster("eu1")
         reader.type("web1$ embedded_node || echo status $?\nError: cannot read the join token from /etc/shop/token: … status 1")
         reader.sh("web1", "cargo() { exec embedded_node; }")
+        reader.sh("cache1", "cargo() { exec watch_members; }")
         reader.follow()
         member_id = wait_for_state("reachable")
 
-        reader.type("web1$ kill $!; wait $!; cat log\neu1\nweb1")
+        reader.type("web1$ kill $!; wait $!; cat log")
         assert wait_for_state("restarting") == member_id
         reader.sh("web1", "rm upstreams.json /etc/shop/token; embedded_node > /dev/null 2> log &")
         reader.wait("web1", "jq -c 'map(.address)' upstreams.json", '["192.0.2.11:8080"]')
@@ -39,6 +41,7 @@ def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() ->
 
         reader.sh("eu1", "hivemind evict web1 --yes")
         reader.type("web1$ wait $! || echo status $?; cat log\nstatus 1\nError: this node left the cluster")
+        reader.wait("cache1", "tail -n 1 log", "web1 is gone")
 
 
 def test_lite_runs_the_role_for_haproxy() -> None:

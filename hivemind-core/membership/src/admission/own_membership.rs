@@ -39,6 +39,8 @@ pub struct NodeProfile {
     pub addresses: Vec<SocketAddr>,
     /// The roles that the node runs.
     pub roles: Vec<RoleSpec>,
+    /// Whether its application has asked for all members since the start.
+    pub watches_members: bool,
     /// Whether the node may become a voter.
     pub voter_eligible: bool,
 }

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_types::ids::SectionKind;
+use hivemind_types::member_watch;
 use hivemind_types::time::Time;
 use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::control_operation::ControlOperation;
@@ -23,9 +24,14 @@ use crate::context::Context;
 const PROPOSAL_INTERVAL: Duration = Duration::from_secs(2);
 /// After a refusal, everything is tried again this often.
 const REFUSED_RETRY: Duration = Duration::from_secs(5);
+/// A node that has watched the members keeps that role this long after its start, so that a
+/// restart needs no quorum.
+const WATCH_GRACE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Default)]
 pub(super) struct SettingsUpdate {
+    /// When the settings were first compared with the membership.
+    first_at: Option<Time>,
     /// The earliest time of the next proposal.
     next_at: Time,
     /// When the cluster last refused something. `None` if it never did since the start.
@@ -72,7 +78,12 @@ impl SettingsUpdate {
                 Some(role.clone())
             }
         };
-        let roles: Vec<RoleSpec> = own.profile.roles.iter().filter_map(admitted).collect();
+        let mut roles: Vec<RoleSpec> = own.profile.roles.iter().filter_map(admitted).collect();
+        let may_watch_again = now.since(*self.first_at.get_or_insert(now)) < WATCH_GRACE
+            && member_watch::is_watching(member, own.cluster_state?);
+        if own.profile.watches_members || may_watch_again {
+            roles.extend(member_watch::role(own.cluster_state?));
+        }
         let voter_eligible = if self.is_vote_refused {
             member.voter_eligible
         } else {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use hivemind_types::cluster_state::{ClusterState, Neighborhood};
 use hivemind_types::ids::{NeighborhoodId, NodeId};
+use hivemind_types::member_watch::offered_kinds;
 use hivemind_types::wire::member_info::MemberInfo;
 
 use crate::rendezvous_hash::rank;
@@ -14,9 +15,8 @@ pub(super) fn listed_subscribers(
     cluster_state: &ClusterState,
     publisher: &MemberInfo,
 ) -> BTreeSet<NodeId> {
-    let kinds = publisher.roles.iter().flat_map(|role| &role.publishes);
-    kinds
-        .flat_map(|kind| cluster_state.listed_subscribers(kind))
+    offered_kinds(publisher)
+        .flat_map(|kind| cluster_state.listed_subscribers(&kind))
         .filter(|&node| node != publisher.node)
         .collect()
 }

@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
+use hivemind_types::member_watch::offered_kinds;
 use hivemind_types::time::Time;
 use hivemind_types::wire::member_info::MemberInfo;
 
@@ -45,11 +46,8 @@ impl NatKeepalives {
                 .neighborhood_of(own)
                 .into_iter()
                 .flat_map(|(_, neighborhood)| &neighborhood.members);
-            let subscribers = member
-                .roles
-                .iter()
-                .flat_map(|role| &role.publishes)
-                .flat_map(|kind| state.listed_subscribers(kind));
+            let subscribers =
+                offered_kinds(member).flat_map(|kind| state.listed_subscribers(&kind));
             let all = state
                 .raft_members()
                 .keys()

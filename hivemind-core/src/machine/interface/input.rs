@@ -156,6 +156,8 @@ pub enum MachineInput {
     },
     /// A role has other settings, so all roles compute their desired states again.
     RoleSettingsChanged,
+    /// The application needs all members and their sections from now on.
+    WatchMembers,
     /// The driver has tried the ports of silent hosts. Without this input, clients do not keep
     /// their instances.
     #[doc(alias = "probe")]

@@ -68,6 +68,13 @@ impl Machine {
             .set(self.now.time + delay, Timer::CheckCondition { round });
     }
 
+    pub(crate) fn watch_members(&mut self) {
+        self.profile.watches_members = true;
+        if self.phase == Phase::Member {
+            self.announce_settings();
+        }
+    }
+
     /// Tells the cluster if the roles, the vote or the features of this node have changed.
     pub(super) fn announce_settings(&mut self) {
         let reduced = self.copies.profile_during_repair(&self.host_view());

@@ -221,6 +221,7 @@ impl Machine {
                 name,
                 addresses,
                 roles: roles.specs(),
+                watches_members: false,
                 voter_eligible,
             },
             configs: Configs::new(own_config, reserved, settings.configs.early_configs),

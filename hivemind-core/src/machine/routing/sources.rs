@@ -50,12 +50,8 @@ impl SourceTracker<'_> {
     /// Makes the view of a subscriber incomplete until it has its sources.
     pub(crate) fn await_sources(&mut self) {
         // Only subscribers need the configs of other hosts.
-        if self
-            .profile
-            .roles
-            .iter()
-            .all(|role| role.subscribes.is_empty())
-        {
+        let roles = &self.profile.roles;
+        if !self.profile.watches_members && roles.iter().all(|role| role.subscribes.is_empty()) {
             return;
         }
         let configs = if self.has_config_of_each_host() {

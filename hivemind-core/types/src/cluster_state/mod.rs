@@ -541,7 +541,7 @@ impl ClusterState {
 
     /// Members that subscribe to a section kind, at most [`MAX_LISTED_MEMBERS`]. Their details are
     /// in every scope.
-    pub fn listed_subscribers(&self, kind: &SectionKind) -> impl Iterator<Item = NodeId> + '_ {
+    pub fn listed_subscribers(&self, kind: &SectionKind) -> impl Iterator<Item = NodeId> + use<'_> {
         self.listed
             .get(&MemberList::Subscribers(kind.clone()))
             .into_iter()

@@ -20,6 +20,8 @@ pub const MAX_ADDRESSES: usize = 16;
 /// With the feature `v0-1-3`, regions do not count as roles: a node can also take part in this many
 /// regions.
 pub const MAX_ROLES: usize = 16;
+/// The kind that each host counts as publishing.
+pub(crate) const ANY_SECTION: &str = "any-section";
 
 /// The properties of a role that the cluster knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,6 +180,7 @@ impl MemberInfo {
     /// Whether it publishes sections of this kind.
     pub fn publishes(&self, kind: &SectionKind) -> bool {
         self.roles.iter().any(|role| role.publishes.contains(kind))
+            || (kind.as_str() == ANY_SECTION && self.is_host())
     }
 
     /// Whether it publishes any sections. Such a member is a host with the member's name.

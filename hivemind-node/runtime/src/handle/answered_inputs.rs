@@ -1,6 +1,9 @@
 //! The inputs that the state machine responds to at once. Each method fails with
 //! [`ReadError::Stopped`] if the node has stopped.
 
+use std::time::Duration;
+
+use hivemind_base::supervisor::Backoff;
 use hivemind_core::CopyChoice;
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::machine::{
@@ -8,9 +11,13 @@ use hivemind_core::machine::{
 };
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::region::RegionName;
+use tokio::time::{Instant, sleep};
 
-use super::{NodeHandle, ReadError};
+use super::{NodeHandle, ReadError, SurveyError};
 use crate::driver::Request;
+
+/// The times between looks at the responses to a survey.
+const POLL_INTERVALS: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(50));
 
 /// What the HTTP API needs.
 #[doc(hidden)]
@@ -24,8 +31,26 @@ impl NodeHandle {
         answer.ok_or(ReadError::Stopped)
     }
 
+    /// Asks the voters of all Raft groups for their state, until all have responded or the deadline
+    /// has come.
+    pub async fn survey(&self, deadline: Instant) -> Result<SurveyResult, SurveyError> {
+        let stopped = |_| SurveyError::Stopped;
+        let id = self.start_survey().await.map_err(stopped)?;
+        let mut intervals = POLL_INTERVALS;
+        let mut interval = intervals.next_delay();
+        loop {
+            sleep(interval).await;
+            interval = intervals.next_delay();
+            let result = self.poll_survey(id).await.map_err(stopped)?;
+            let result = result.ok_or(SurveyError::Busy)?;
+            if result.is_complete || Instant::now() + interval >= deadline {
+                return Ok(result);
+            }
+        }
+    }
+
     /// See [`MachineInput::StartSurvey`].
-    pub async fn start_survey(&self) -> Result<SurveyId, ReadError> {
+    pub(crate) async fn start_survey(&self) -> Result<SurveyId, ReadError> {
         match self.answer_to(MachineInput::StartSurvey).await? {
             InputAnswer::SurveyStarted(id) => Ok(id),
             other => unreachable!("the answer to another input: {other:?}"),
@@ -33,7 +58,10 @@ impl NodeHandle {
     }
 
     /// See [`MachineInput::PollSurvey`].
-    pub async fn poll_survey(&self, id: SurveyId) -> Result<Option<SurveyResult>, ReadError> {
+    pub(crate) async fn poll_survey(
+        &self,
+        id: SurveyId,
+    ) -> Result<Option<SurveyResult>, ReadError> {
         match self.answer_to(MachineInput::PollSurvey { id }).await? {
             InputAnswer::Survey(result) => Ok(result),
             other => unreachable!("the answer to another input: {other:?}"),

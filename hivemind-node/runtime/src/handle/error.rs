@@ -32,3 +32,14 @@ pub enum ReadError {
     #[error("the node stopped before the read was confirmed")]
     Stopped,
 }
+
+/// Why a node cannot ask the voters of the Raft groups for their state.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
+pub enum SurveyError {
+    /// Other surveys have displaced this one.
+    #[error("too many clients ask about the voters; try again")]
+    Busy,
+    /// The node stopped first.
+    #[error("the node has stopped")]
+    Stopped,
+}

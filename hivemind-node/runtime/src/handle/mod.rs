@@ -38,7 +38,7 @@ use hivemind_transport::LinkBytes;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-pub use error::{NodePublishError, ReadError};
+pub use error::{NodePublishError, ReadError, SurveyError};
 pub use region_access::until_offline;
 
 use crate::commands::Commands;

@@ -15,6 +15,7 @@ use thiserror::Error;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::timeout;
 
+use super::other_members::committed;
 use super::{Error, Node, NodeHandle, ServeError};
 use crate::driver::StopReason;
 use crate::enroll::remove_certificate;
@@ -68,7 +69,7 @@ fn listed(seeds: &[Seed]) -> String {
     }
 }
 
-/// Why the cluster did not confirm a change of this node's own membership.
+/// Why the cluster did not confirm a change of a membership.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum MembershipError {
@@ -87,6 +88,12 @@ pub enum MembershipError {
         "this host still has queued events ({0}); wait until they are delivered, and retry or drop the refused ones"
     )]
     QueuedEvents(u64),
+    /// No host has this name. Nothing changed.
+    #[error("no host `{0:.64}` was admitted; check the name")]
+    UnknownMember(String),
+    /// The removal could lose data, or stop a site. Nothing changed.
+    #[error("{0}")]
+    StillNeeded(String),
 }
 
 impl NodeHandle {
@@ -213,11 +220,7 @@ impl NodeHandle {
         if status.stopped.is_some() || status.machine.phase != Phase::Member {
             return Err(MembershipError::NotAMember);
         }
-        match self.propose(command(status.machine.node)).await {
-            Outcome::Committed { .. } => Ok(()),
-            Outcome::Refused(refusal) => Err(refusal.into()),
-            Outcome::OutcomeUnknown => Err(MembershipError::OutcomeUnknown),
-        }
+        committed(self.propose(command(status.machine.node)).await).map(drop)
     }
 }
 

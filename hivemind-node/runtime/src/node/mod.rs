@@ -10,6 +10,7 @@ mod identity_setup;
 mod local_sessions;
 mod membership;
 mod other_instance;
+mod other_members;
 mod reboot;
 mod second_cluster;
 mod seed_resolver;
@@ -21,9 +22,11 @@ mod transfer_monitor;
 use std::net::SocketAddr;
 use std::ops::Deref;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{NodeName, PublicKey};
+use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use tokio::sync::oneshot;
 
@@ -32,6 +35,7 @@ pub use builder::NodeBuilder;
 pub use ca_rotation::CaRotationError;
 pub use error::{Error, NodeStartError, ServeError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
+pub use other_members::{ClusterProblems, keep_last_working_replica};
 pub use tokens_and_credentials::{
     CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError, issue_credential_by,
 };
@@ -102,6 +106,11 @@ impl Node {
     /// The handle through which the rest of the application uses the node.
     pub fn handle(&self) -> &NodeHandle {
         &self.handle
+    }
+
+    /// See [`NodeHandle::changed`].
+    pub async fn changed(&mut self) -> Option<Arc<View>> {
+        self.handle.changed().await
     }
 
     /// The address where the node listens for other nodes, with the port that the system chose.

@@ -105,8 +105,8 @@ pub struct TestCluster {
 }
 
 impl TestCluster {
-    /// Starts this many nodes, of which the first three may vote. Waits until each node knows all
-    /// others.
+    /// Starts this many nodes, of which the first three may vote. Waits until all are members.
+    /// Above 48 nodes, a node [may know only some](View::has_all_members) of the others.
     ///
     /// # Errors
     /// [`TestClusterError`].
@@ -149,7 +149,7 @@ impl TestCluster {
                     .keys()
                     .filter(|node| view.cluster_state.is_voter(**node))
                     .count();
-                view.cluster_state.members().len() == members
+                view.cluster_state.active_member_count() == members
                     && voting == voters
                     && !view.condition.stale
             };

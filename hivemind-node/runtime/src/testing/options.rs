@@ -12,7 +12,7 @@ use super::{TestCluster, TestClusterError};
 use crate::node::NodeBuilder;
 
 /// The largest test cluster. With more nodes, the processor limits the cluster, not the protocol.
-pub const MAX_NODES: u16 = 40;
+pub const MAX_NODES: u16 = 100;
 /// The default timeout of [`TestCluster::wait_for`], and the shortest for the start.
 pub(super) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -106,7 +106,7 @@ impl TestClusterOptions {
         self
     }
 
-    /// Starts the nodes, and waits until each node knows all others and the voters vote. Call it in
+    /// Starts the nodes, and waits until all are members and the voters vote. Call it in
     /// a tokio runtime with time and io.
     ///
     /// # Errors

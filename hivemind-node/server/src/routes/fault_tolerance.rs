@@ -9,7 +9,6 @@ use hivemind_api::model::{
     ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress,
     Placement, SiteVoters, StateMachineReport, VoterCopy, VoterCopyState, VoterGroup,
 };
-use hivemind_base::supervisor::Backoff;
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::regions::GLOBAL;
@@ -17,7 +16,8 @@ use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::{ComparisonFinding, Verdict, surveyed_comparisons};
-use tokio::time::{Instant, sleep};
+use hivemind_runtime::SurveyError;
+use tokio::time::Instant;
 
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
@@ -29,8 +29,6 @@ use crate::state::AppState;
 
 /// A voter that has not responded within this time does not count.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The times between looks at the responses.
-const POLL_INTERVALS: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(50));
 
 pub(super) const ROUTES: &[Route] = &[Operation::read::<CanStop>(
     "/api/v1/voters/{name}/can-stop",
@@ -64,42 +62,22 @@ impl Survey {
     }
 
     async fn until(app: &AppState, deadline: Instant) -> Result<Survey, ApiError> {
-        let handle = &app.handle;
-        let stopped = |_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
-        let busy = || {
-            ApiError::new(
-                ApiErrorKind::Unavailable,
-                "too many clients ask about the voters; try again",
-            )
-            .retry_after(1)
-        };
-        let id = handle.start_survey().await.map_err(stopped)?;
-        let mut intervals = POLL_INTERVALS;
-        let mut interval = intervals.next_delay();
-        loop {
-            sleep(interval).await;
-            interval = intervals.next_delay();
-            let result = handle
-                .poll_survey(id)
-                .await
-                .map_err(stopped)?
-                .ok_or_else(busy)?;
-            if result.is_complete || Instant::now() + interval >= deadline {
-                let view = app.view()?;
-                let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
-                names.extend(
-                    view.cluster_state
-                        .regions()
-                        .iter()
-                        .map(|(group, region)| (*group, region.name.to_string())),
-                );
-                return Ok(Survey {
-                    view,
-                    groups: result.groups,
-                    names,
-                });
+        let result = app.handle.survey(deadline).await.map_err(|error| {
+            let unavailable = ApiError::new(ApiErrorKind::Unavailable, error.to_string());
+            match error {
+                SurveyError::Busy => unavailable.retry_after(1),
+                SurveyError::Stopped => unavailable,
             }
-        }
+        })?;
+        let view = app.view()?;
+        let mut names = BTreeMap::from([(GLOBAL, RegionName::GLOBAL.to_owned())]);
+        let regions = view.cluster_state.regions().iter();
+        names.extend(regions.map(|(group, region)| (*group, region.name.to_string())));
+        Ok(Survey {
+            view,
+            groups: result.groups,
+            names,
+        })
     }
 
     /// Whether a member votes in a group. The voters of the cluster must do so in the control plane
@@ -437,56 +415,6 @@ impl Survey {
             ),
         })
     }
-}
-
-/// Refuses to remove a member whose replica works, while stopped replicas leave its group without a
-/// majority. The leader of the cluster refuses the same if hosts have failed, but it cannot see a
-/// stopped replica.
-pub(super) async fn keep_last_working_copy(
-    request: &RequestContext,
-    view: &View,
-    node: NodeId,
-) -> Result<(), ApiError> {
-    if !view
-        .cluster_state
-        .regions()
-        .values()
-        .any(|region| region.reported.contains(&node))
-    {
-        return Ok(());
-    }
-    let survey = Survey::run(request).await?;
-    for (&group, region) in survey.view.cluster_state.regions() {
-        let Some(health) = survey.health(group) else {
-            continue;
-        };
-        let with = |state| {
-            region
-                .reported
-                .iter()
-                .copied()
-                .filter(|voter| health.copy(*voter) == Some(state))
-                .collect::<Vec<_>>()
-        };
-        let working = with(CopyState::Behind);
-        let stopped: Vec<String> = with(CopyState::Missing)
-            .into_iter()
-            .map(|voter| survey.name_of(voter))
-            .collect();
-        let has_majority = health.has_quorum() || working.len() * 2 > region.reported.len();
-        if working.contains(&node) && !has_majority && !stopped.is_empty() {
-            let name = &region.name;
-            let detail = format!(
-                "this host may have the last replica of {}, which has stopped on {}; first \
-                 repair that: see `hivemind problems`. Or run `hivemind region recover {name}` \
-                 on it, and let another host take part, or run `hivemind region delete {name}`",
-                survey.title(group),
-                stopped.join(" and ")
-            );
-            return Err(ApiError::new(ApiErrorKind::Conflict, detail));
-        }
-    }
-    Ok(())
 }
 
 async fn can_stop(request: &RequestContext) -> Result<Response, ApiError> {

@@ -12,10 +12,10 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::event::{LeaveReason, VotingStatus};
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_runtime::keep_last_working_replica;
 use tokio::time::timeout_at;
 
 use super::admitted;
-use super::fault_tolerance::keep_last_working_copy;
 use super::members::{MEMBER_NAME, unknown_member};
 use super::records::queue::require_empty_queue;
 use super::refusal_error::refusal_error;
@@ -192,7 +192,9 @@ async fn check_preconditions(
         require_empty_queue(request, view, member).await?;
     }
     if matches!(action, Action::Leave | Action::Evict) {
-        keep_last_working_copy(request, view, member.node).await?;
+        keep_last_working_replica(&request.app.handle, view, member.node)
+            .await
+            .map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
     }
     Ok(())
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
+use hivemind_types::member_watch;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::command::{MAX_RESTART_GRACE, Refusal};
 use hivemind_types::wire::event::{Event, EventDetail};
@@ -156,8 +157,9 @@ impl ReplicatedState {
         if !voter_eligible && self.cluster_state.raft_members().contains_key(&node) {
             self.voters.require_another(node, &self.cluster_state)?;
         }
+        let roles = member_watch::other_roles(roles, &self.cluster_state);
         self.admission
-            .require_enrollment(&known.key, &known.name, roles, voter_eligible)
+            .require_enrollment(&known.key, &known.name, &roles, voter_eligible)
     }
 }
 

@@ -10,6 +10,7 @@ use hivemind_membership::control::{ControlPlane, FeatureRollout, VoterProblem};
 use hivemind_membership::storage::Identity;
 use hivemind_membership::suspects::Suspects;
 use hivemind_raft::LogLoss;
+use hivemind_types::member_watch;
 use hivemind_types::{ExpectedDuring, ProblemSubject, Symptom};
 
 use super::comparisons::comparison_problems;
@@ -418,8 +419,12 @@ impl ProblemFinder<'_> {
             .find(|role| role.subscribes.iter().all(has_no_source))
             .map(|role| &role.name)
         {
+            let remedy = match role.as_str() {
+                member_watch::ROLE => "watch the members on".to_owned(),
+                _ => format!("add the role {role} or observer to"),
+            };
             let message = format!(
-                "the role {role} gets no configs, because this host is behind NAT; add the role {role} or observer to a host that is not behind NAT"
+                "the role {role} gets no configs, because this host is behind NAT; {remedy} a host that is not behind NAT"
             );
             problems.push(
                 Symptom::new(ProblemKind::MissingRole, "no-configs", message)

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use hivemind_membership::control::{ABSENT_AFTER_MS, ControlPlane};
 use hivemind_membership::suspects::Suspects;
+use hivemind_types::member_watch;
 use hivemind_types::{
     Outage, ProblemSeverity, ProblemSubject, QUORUM_PROBLEM, Symptom, SymptomReport,
 };
@@ -407,6 +408,7 @@ impl SilentHost<'_> {
 pub(super) fn roles_lost_with<'a>(state: &ClusterState, host: &'a MemberInfo) -> Vec<&'a str> {
     let is_lost = |role: &&SectionKind| {
         RegionName::of_role(role).is_none()
+            && role.as_str() != member_watch::ROLE
             && state
                 .performers(role)
                 .all(|other| other.node == host.node || state.has_failed(other.node))

@@ -14,7 +14,7 @@ use hivemind_sections::{ProxyHandle, Section as _, ServiceRegistry, ServiceSelec
 use hivemind_types::{Standing, Substitutes};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::connections::count_connections;
 use super::host_drain::{HostDrain, own_member};
@@ -30,7 +30,6 @@ use crate::rollout_messages::{
 
 /// A voter or a proxy that has not responded within this time does not count.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Returns when the requests end, or the node stops.
 pub(in crate::runs) async fn answer_reboots(
@@ -265,17 +264,12 @@ async fn own_groups(node: &NodeHandle, own: NodeId) -> Result<Vec<GroupHealth>, 
     let explain = |error| format!("cannot ask the voters: {error}");
     // An older view may lack a change of the voters.
     node.read().await.map_err(explain)?;
-    let id = node.start_survey().await.map_err(explain)?;
-    let deadline = Instant::now() + RESPONSE_TIMEOUT;
-    loop {
-        sleep(POLL_INTERVAL).await;
-        let survey = node.poll_survey(id).await.map_err(explain)?;
-        let survey = survey.ok_or("too many clients ask about the voters")?;
-        if survey.is_complete || Instant::now() >= deadline {
-            let groups = survey.groups.into_values();
-            return Ok(groups
-                .filter(|group| group.hosts().contains(&own))
-                .collect());
-        }
-    }
+    let survey = node.survey(Instant::now() + RESPONSE_TIMEOUT).await;
+    let groups = survey
+        .map_err(|error| error.to_string())?
+        .groups
+        .into_values();
+    Ok(groups
+        .filter(|group| group.hosts().contains(&own))
+        .collect())
 }

@@ -13,6 +13,7 @@ use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeName, PublicKey, SectionKind};
 use hivemind_types::keys::Keys;
+use hivemind_types::member_watch;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{
     AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS,
@@ -482,7 +483,8 @@ impl AdmissionState {
         }
         let member = cluster_state.member_by_key(&key);
         match member.map_or(Ok(()), |member| {
-            check_permissions(permissions, &member.roles, member.voter_eligible)
+            let roles = member_watch::other_roles(&member.roles, cluster_state);
+            check_permissions(permissions, &roles, member.voter_eligible)
         }) {
             Ok(()) => {}
             Err(Refusal::VoterNotAdmitted) => {
