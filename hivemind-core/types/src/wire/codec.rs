@@ -101,6 +101,7 @@ pub fn decode<T: DeserializeOwned, const LIMIT: usize>(bytes: &[u8]) -> Result<T
 ///
 /// # Errors
 /// [`WireError::Malformed`] if the seed rejects them.
+#[cfg(any(test, feature = "testing"))]
 pub(crate) fn decode_seed<'de, S: serde::de::DeserializeSeed<'de>>(
     seed: S,
     bytes: &'de [u8],
