@@ -84,7 +84,7 @@ impl RecordSelection {
     }
 }
 
-/// The progress of a list of keys. The caller sends each [query](KeyPages::query), and passes the
+/// The progress of a list of keys. The caller sends each [query](KeyPages::next_query), and passes the
 /// response to [`KeyPages::advance`].
 #[derive(Clone, Debug)]
 pub struct KeyPages {

@@ -3,8 +3,8 @@
 //! [`ControlPlane`] is the part of it on one node, which is a voter or a learner. It does no I/O
 //! and has no clock. For each input, the caller must:
 //!
-//! 1. Call the `handle_*` method, [`ControlPlane::propose`] or [`ControlPlane::read_index`].
-//! 2. Call [`ControlPlane::poll_output`] until it returns `None`. Messages to other nodes are in
+//! 1. Call the `handle_*` method, [`ControlPlane::propose_operation`] or [`ControlPlane::read_index`].
+//! 2. Call [`ControlPlane::next_output`] until it returns `None`. Messages to other nodes are in
 //!    the [`Context`].
 //! 3. For each [`Output::Persist`], make the writes durable in their order. Then call
 //!    [`ControlPlane::handle_persisted`] with its number, in ascending order. `ControlPlane` holds

@@ -9,7 +9,7 @@ use hivemind_types::wire::event::LogEvent;
 use crate::protocol::frame::LeaderHeartbeat;
 use crate::storage::Write;
 
-/// An output of [`super::ControlPlane::poll_output`]. Handle outputs in order.
+/// An output of [`super::ControlPlane::next_output`]. Handle outputs in order.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Output {
     /// Make these writes durable in their order. Then call
@@ -34,7 +34,7 @@ pub enum Output {
         tail: Vec<LogEvent>,
     },
     /// The outcome of a proposal of this node. Returned once for each call of
-    /// [`super::ControlPlane::propose`].
+    /// [`super::ControlPlane::propose_operation`].
     Outcome {
         /// The id of the proposal.
         id: ProposalId,

@@ -156,7 +156,10 @@ impl TableCopy {
     }
 }
 
-/// See [`TableCopy::answer`].
+/// Responds to a query about the records of a table, with the permissions that the sender has
+/// according to `view`: those of the credential, or of the node. `None`: the cache cannot respond.
+/// It lacks replaced records, so it responds to queries for them only if `is_last_resort` says that
+/// no voter does.
 pub fn answer_from_copy(
     copy: &TableCopy,
     query: &Query,

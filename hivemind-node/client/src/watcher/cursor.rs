@@ -13,7 +13,7 @@ const SALVAGE_DELAY: Duration = Duration::from_secs(1);
 
 /// The position of a reader: in a list of keys, or in the changes after it.
 ///
-/// The caller sends each [query](WatchCursor::query), and passes the response to
+/// The caller sends each [query](WatchCursor::next_query), and passes the response to
 /// [`WatchCursor::advance`]. So a server can read within its limits for memory. Most applications
 /// want a [`RecordWatcher`](crate::RecordWatcher), which does both.
 #[derive(Clone, Debug)]

@@ -55,7 +55,7 @@ pub enum NodeBackupError {
     NoSuchCopy,
 }
 
-/// Why [`NodeHandle::start_backup`] failed.
+/// Why [`start_backup`] failed.
 #[derive(Debug, Error)]
 pub enum StartBackupError {
     /// The node does not have the data or the key.

@@ -5,7 +5,7 @@
 //! |---|---|
 //! | `Site` | a SWIM packet of a neighborhood that cannot exist |
 //! | `Peer` | a query with the number 0, which no real query has. It begins with [`PEER_MARKER`], or is a report of free space |
-//! | `Request` | such a query that begins with [`CHANNEL_MARKER`] |
+//! | `Request` | such a query that begins with `CHANNEL_MARKER` |
 //! | `Response` | a `GroupMessage::Answer` with that number and that marker |
 
 #[cfg(test)]
