@@ -1,4 +1,4 @@
-//! Prints who comes and goes, with the load of each member.
+//! Prints which members come and go, with the load of each.
 
 use hivemind_node::{Member, MemberEvent, Node, Section};
 

@@ -58,8 +58,8 @@ impl View {
             || self.members().count() == self.cluster_state.active_member_count()
     }
 
-    /// The members that [this node knows](Self::has_all_members), by id, including those that
-    /// [have failed](Self::has_failed). `watch_members` of the node lists all that are alive.
+    /// The members that [this node knows](Self::has_all_members), by id. Some may
+    /// [have failed](Self::has_failed). `watch_members` of the node lists all living members.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
         self.cluster_state
             .members()

@@ -1,4 +1,4 @@
-//! Tells an application who comes and goes, as the differences between the views of its node.
+//! Turns the differences between the views of a node into events about members.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -213,10 +213,14 @@ impl Reported {
 
     fn report_living(&mut self, view: &View, info: &Arc<MemberInfo>, may_lack_config: bool) {
         let known = self.up.get(&info.name);
-        let kept_config = || known.filter(|_| may_lack_config)?.config.as_ref();
+        let mut config = view.configs.get(&info.node);
+        // An incomplete view does not show that a member has withdrawn its sections.
+        if config.is_none() && may_lack_config {
+            config = known.and_then(|known| known.config.as_ref());
+        }
         let member = Member {
             info: Arc::clone(info),
-            config: view.configs.get(&info.node).or_else(kept_config).cloned(),
+            config: config.cloned(),
             is_restarting: view.is_restarting(info.node),
         };
         let event = match known {

@@ -257,7 +257,8 @@ async fn a_test_cluster_can_have_several_neighborhoods() {
 #[tokio::test]
 async fn a_voter_changes_the_grants_of_a_member_that_watches() {
     let cluster = Cluster::new(&["a"]).await;
-    let (first, a) = (&cluster.nodes["first"], &cluster.nodes["a"]);
+    let first = &cluster.nodes["first"];
+    let a = &cluster.nodes["a"];
     a.watch_members().await.unwrap();
     let write = || Grants::on_everything(Right::Write);
     assert!(a.region("global").put("key", "1").await.is_err());
@@ -287,7 +288,7 @@ async fn a_voter_lists_a_lost_host_as_a_problem_and_removes_it() {
         tokio::time::sleep(Duration::from_millis(100)).await;
     };
     cluster.kill("lost").await;
-    within("the loss is a problem", wait_until_listed(true)).await;
+    within("the host is listed", wait_until_listed(true)).await;
     assert_eq!(
         cluster.nodes["other"].remove_member("lost").await,
         Err(Refusal::NotAVoter.into())
