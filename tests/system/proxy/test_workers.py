@@ -43,6 +43,7 @@ class Fleet(Cluster):
         start_nginx(self.folder / "application", f"server {{ listen {WEB_PORT}; return 200 web; }}")
         self.proxy_ports: dict[Node, int] = {}
         self.consul_ports: dict[Node, int] = {}
+        self.proxies: dict[Node, Nginx] = {}
         self.new = self.reader("new", PROGRAMS)
         self.new.own_options.append("--hold-features")
         self.bootstrap([self.new])
@@ -56,7 +57,8 @@ class Fleet(Cluster):
 
     def reader(self, name: str, programs: Path) -> Node:
         node = Node(self, name, programs=programs)
-        self.callback(Nginx(node).stop)
+        self.proxies[node] = Nginx(node)
+        self.callback(self.proxies[node].stop)
         self.proxy_ports[node] = free_port()
         self.consul_ports[node] = free_port()
         node.roles += ["dns_processor", "consul_api", "hosts_file"]
@@ -95,6 +97,8 @@ class Fleet(Cluster):
         for node in (self.new, self.old):
             until(lambda: self.readers_with(node, "web") == {"dns", "nginx", "consul", "list", "prometheus"})  # noqa: B023
             until(lambda: self.proxy_status(node, "web") == 200)  # noqa: B023
+            # After a reload by the last release, the former process of nginx still accepts requests for 100 ms.
+            until(lambda: len(self.proxies[node].workers()) == 1)  # noqa: B023
             for worker in WORKERS:
                 assert self.readers_with(node, worker) == set(), (node.name, worker)
 
