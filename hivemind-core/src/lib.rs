@@ -22,7 +22,7 @@ pub use hivemind_membership::protocol::node_message::{
     ControlGroupMessage, NodeFrame, NodeMessage,
 };
 pub use hivemind_membership::protocol::{frame, message};
-pub use hivemind_membership::{context, control, storage};
+pub use hivemind_membership::{bootstrap, context, control, storage};
 
 pub use hivemind_membership::context::links::may_overtake;
 pub use hivemind_raft::{

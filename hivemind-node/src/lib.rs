@@ -6,6 +6,7 @@ pub mod errors;
 pub mod http;
 #[cfg(feature = "http")]
 mod http_server;
+#[cfg(feature = "commands")]
 pub mod runs;
 pub mod settings;
 
@@ -58,11 +59,11 @@ pub use hivemind_runtime::testing;
 #[doc(inline)]
 pub use hivemind_runtime::{
     AppliedEvent, ApplyStatus, ClusterProblems, CredentialSecret, DEFAULT_PORT,
-    DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest, Member, MemberEvent,
-    MemberWatch, MembershipError, NewCredential, Node, NodeBuilder, NodeHandle, NodePublishError,
-    NodeStartError, NodeStatus, ReadError, Replicated, RoleReport, SecretCreationError, Seed,
-    SeedError, ServeError, Services, StateMachine, StateMachineError, StateMachineVersion,
-    StateWatch, StopReason,
+    DEFAULT_RESTART_GRACE, Error, Feed, FeedItem, JoinError, JoinTokenRequest, MaybeStaleOutput,
+    Member, MemberEvent, MemberWatch, MembershipError, NewCredential, Node, NodeBuilder,
+    NodeHandle, NodePublishError, NodeStartError, NodeStatus, ReadError, Replicated, RoleReport,
+    SecretCreationError, Seed, SeedError, ServeError, Services, StateMachine, StateMachineError,
+    StateMachineVersion, StateWatch, StopReason,
 };
 #[doc(inline)]
 pub use hivemind_sections::{
@@ -78,6 +79,11 @@ pub use hivemind_transport::{
 #[cfg(all(doctest, feature = "testing"))]
 #[doc = include_str!("../../docs/guides/embedding.md")]
 mod embedding {}
+
+/// The example of the project's README is compiled as a doctest.
+#[cfg(doctest)]
+#[doc = include_str!("../../README.md")]
+mod project_readme {}
 
 /// The manual for roles. Its program is compiled as a doctest.
 #[cfg(doctest)]

@@ -8,8 +8,9 @@ use super::{assert_no_findings, assert_rule_detects, rust_source};
 const CORE: &str = "hivemind-core/src/";
 const MEMBERSHIP: &str = "hivemind-core/membership/src/";
 /// These modules do not import each other. `machine` passes data between them.
-const SUBSYSTEMS: [&str; 9] = [
+const SUBSYSTEMS: [&str; 10] = [
     "admission",
+    "bootstrap",
     "swim",
     "sites",
     "suspects",

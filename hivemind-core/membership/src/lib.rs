@@ -2,6 +2,7 @@
 
 // The subsystems. They do not import each other.
 pub mod admission;
+pub mod bootstrap;
 pub mod configs;
 pub mod control;
 pub mod events;

@@ -293,6 +293,7 @@ fn a_cluster_of_10_000_members_is_restored_completely() {
     let bootstrap = ClusterBootstrap {
         cluster: ClusterId(1),
         tag: 1,
+        admissions: None,
     };
     let cluster = PrebuiltCluster::new(
         bootstrap,

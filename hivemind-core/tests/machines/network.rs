@@ -174,6 +174,7 @@ impl Network {
             Some(ClusterBootstrap {
                 cluster: CLUSTER,
                 tag: TAG,
+                admissions: None,
             }),
         );
     }
@@ -208,6 +209,7 @@ impl Network {
             via.is_empty().then_some(ClusterBootstrap {
                 cluster: CLUSTER,
                 tag: TAG,
+                admissions: None,
             }),
         );
     }

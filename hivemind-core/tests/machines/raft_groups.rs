@@ -74,6 +74,7 @@ impl SingleNode {
             bootstrap: Some(ClusterBootstrap {
                 cluster: ClusterId(1),
                 tag: 1,
+                admissions: None,
             }),
             recovered: RecoveredState::default(),
             settings: Settings::default(),

@@ -715,6 +715,7 @@ fn the_log_of_an_interrupted_bootstrap_does_not_hide_the_copy_of_global() {
     let bootstrap = ClusterBootstrap {
         cluster: identity.cluster,
         tag: identity.epoch.tag,
+        admissions: None,
     };
     identity.raft_groups.clear();
     disk.write(Write::Identity(identity));

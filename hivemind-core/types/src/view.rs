@@ -55,16 +55,14 @@ impl View {
     /// subscribe to sections, know all. Others know their neighbors, and a few more.
     pub fn has_all_members(&self) -> bool {
         self.cluster_state.is_full()
-            || self.members().count() == self.cluster_state.active_member_count()
+            || self.known_members().count() == self.cluster_state.active_member_count()
     }
 
-    /// The members that [this node knows](Self::has_all_members), by id. Some may
+    /// The members that [this node knows](Self::has_all_members), by id, without those that
     /// [have failed](Self::has_failed). `watch_members` of the node lists all living members.
     pub fn members(&self) -> impl Iterator<Item = &MemberInfo> {
-        self.cluster_state
-            .members()
-            .values()
-            .filter_map(|member| self.if_active(member))
+        self.known_members()
+            .filter(|member| member.node == self.node || !self.has_failed(member.node))
     }
 
     /// The member with this id.
@@ -153,6 +151,14 @@ impl View {
 /// What the node and the built-in roles need.
 #[doc(hidden)]
 impl View {
+    /// Like [`members`](Self::members), with the failed ones that the voters have not removed.
+    pub fn known_members(&self) -> impl Iterator<Item = &MemberInfo> {
+        self.cluster_state
+            .members()
+            .values()
+            .filter_map(|member| self.if_active(member))
+    }
+
     /// The hosts that have a config: the member and its config.
     pub fn hosts(&self) -> impl Iterator<Item = (&Arc<MemberInfo>, &Arc<SignedConfig>)> {
         self.configs.iter().filter_map(|(node, config)| {

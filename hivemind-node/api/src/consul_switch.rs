@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_types::wire::site::HostDatacenter;
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// A short read below `/v1/` of Consul. Its index rises with each change of a key or a lock. It needs neither a token nor a leader.
@@ -60,14 +59,16 @@ pub struct KeysAtSwitch {
 }
 
 /// The hosts with the role `consul_api`, up or down.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConsulHosts {
     /// Sorted by name. The list does not ask them, so their ports are `unknown`.
     pub hosts: Vec<ConsulHost>,
 }
 
 /// A host with the role `consul_api`.
-#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConsulHost {
     /// The name of the member.
     pub name: String,
@@ -103,7 +104,8 @@ impl ConsulHost {
 }
 
 /// The program that has the ports of Consul on a host.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum PortOwner {
     /// The host was not asked, has not answered, or cannot read whether its site has switched.

@@ -1,6 +1,9 @@
 //! What the server and the clients of the HTTP API share: the JSON types, and the entries of the
 //! registry. `docs/guides/http-api.md` describes the API.
 
+// Some limits and patterns appear only in schemas. The build of the workspace has them.
+#![cfg_attr(not(feature = "schema"), allow(dead_code, unused_imports))]
+
 mod anonymous;
 mod consul_switch;
 pub mod key_escape;

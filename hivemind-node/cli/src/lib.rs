@@ -112,7 +112,7 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
     match &cli.subcommand {
         CliSubcommand::Init(args) => init::init(&cli.server, args, printer).await,
         CliSubcommand::Join(args) => join::join(&cli.server, args, printer).await,
-        CliSubcommand::Token { subcommand } => tokens::run(&client()?, subcommand, printer).await,
+        CliSubcommand::Token { subcommand } => tokens::run(client, subcommand, printer).await,
         CliSubcommand::Credential { subcommand } => {
             credentials::run(&client()?, subcommand, printer).await
         }

@@ -32,14 +32,14 @@ pub use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
 pub use crate::role_api::{ApiCall, ApiNode, RoleApi};
 pub use crate::sending::{BoxFuture, DatedReply, Link, Pending, Requests};
 pub use crate::shared_reads::{ReadKey, SharedAnswer, SharedReads};
-pub use crate::transport::endpoint::{
-    Endpoint, EventSource, ExchangeError, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent,
+pub use crate::transport::server::{ApiResponse, ConnectError, ExchangeError, SendError};
+#[cfg(feature = "http")]
+pub use crate::transport::{
+    endpoint::{Endpoint, EventSource, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent},
+    node_client::NodeClient,
+    server_address::{NodeUrl, ServerAddress, read_ca_certificates},
+    socket_owner::daemon_user_and_group,
 };
-pub use crate::transport::node_client::{ApiResponse, NodeClient, SendError};
-pub use crate::transport::server_address::{
-    ConnectError, NodeUrl, ServerAddress, read_ca_certificates,
-};
-pub use crate::transport::socket_owner::daemon_user_and_group;
 pub use crate::unique_id::unique_id;
 pub use crate::waiter::{Waiter, has_wait_queues};
 pub use crate::watcher::TableWatcher;

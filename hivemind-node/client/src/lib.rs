@@ -1,8 +1,11 @@
 //! The client of a hivemind cluster: keys, locks, streams and services. An application that does
 //! not embed a node needs only this crate.
 //!
-//! Create an [`HttpClient`] from [`HttpSettings`]. [`HttpClient::region`] returns a
+//! Create an [`HttpClient`] from `HttpSettings`. [`HttpClient::region`] returns a
 //! [`RegionClient`], which has all operations. They fail with a [`ClientError`].
+
+// Without that feature, nothing creates an `HttpClient`.
+#![cfg_attr(not(feature = "http"), allow(dead_code))]
 
 mod chunks;
 mod consumer_reader;
@@ -76,7 +79,10 @@ use self::role_api::ApiNode;
 use self::sending::Requests as _;
 pub use self::services::{Instance, Registration};
 pub use self::session::{Session, SessionRequest};
-pub use self::transport::http_client::{HttpClient, HttpSettings, HttpSettingsError};
+pub use self::transport::http_client::HttpClient;
+#[cfg(feature = "http")]
+pub use self::transport::http_settings::{HttpSettings, HttpSettingsError};
+#[cfg(feature = "http")]
 pub use self::transport::server_address::AddressError;
 pub use self::watcher::RecordWatcher;
 pub use self::worker::{Job, retry_delay};

@@ -51,7 +51,7 @@ fn misleads_others(in_use: &[SocketAddr], node: &NodeHandle) -> bool {
         return false;
     };
     let voters = view
-        .members()
+        .known_members()
         .filter(|member| member.node != view.node && view.cluster_state.is_voter(member.node));
     voters
         .flat_map(|voter| &voter.addresses)

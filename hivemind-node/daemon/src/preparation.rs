@@ -10,7 +10,10 @@ use std::time::Duration;
 use hivemind_core::printable::Printable;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::command::Refusal;
-use hivemind_runtime::enroll::{EnrollError, JoinToken, enroll, has_certificate, is_ephemeral};
+use hivemind_runtime::NodeStartError;
+use hivemind_runtime::enroll::{
+    EnrollError, JoinToken, enroll, has_certificate, is_ephemeral, take_part_in_founding,
+};
 use tokio::time::{Instant, sleep};
 
 use crate::error::DaemonError;
@@ -156,11 +159,15 @@ async fn join(
     let token_file = &loaded.token_file;
     let contacts = Contacts::resolve(token.clone(), &loaded.settings.seeds).await;
     sources.peers.clone_from(&contacts.peers);
+    let is_founder = match found_cluster(&sources, &token).await? {
+        Ok(is_founder) => is_founder,
+        Err(reason) => return Ok(Attempt::Waiting(with_unresolved(reason, &contacts))),
+    };
     // New options would replace the options of an earlier join.
     let mut options = if loaded.is_kept() {
         Vec::new()
     } else {
-        default_options(&sources, &loaded.settings, &token)
+        default_options(&sources, &loaded.settings, &token, is_founder)
     };
     let voter_role = Assignment::role(VOTER_ROLE);
     let (new, enrolled) = loop {
@@ -177,27 +184,30 @@ async fn join(
                 )));
             }
         };
+        if is_founder {
+            break (new, Ok(()));
+        }
         let settings = &new.settings;
         match enroll(
             &settings.data_dir,
             &contacts.token,
             &settings.name,
             &settings.role_specs(),
-            settings.voter,
+            settings.voter && !token.is_bootstrap(),
         )
         .await
         {
             Err(error) if lacks_voter_role(&error) && options.contains(&voter_role) => {
                 options.retain(|option| *option != voter_role)
             }
-            enrolled => break (new, enrolled),
+            enrolled => break (new, enrolled.map(drop)),
         }
     };
     let settings = &new.settings;
     match enrolled {
-        Ok(_) => {}
+        Ok(()) => {}
         Err(EnrollError::Storage(error)) => {
-            return Err(hivemind_runtime::NodeStartError::from(error).into());
+            return Err(NodeStartError::from(error).into());
         }
         Err(error @ (EnrollError::Refused(_) | EnrollError::OtherCa { .. })) => {
             let reason = refused
@@ -221,6 +231,31 @@ async fn join(
     Ok(Attempt::Ready(Box::new(
         EffectiveSettings::load(config)?.complete()?,
     )))
+}
+
+/// Returns whether this host has founded the cluster of a bootstrap token, or what it waits for.
+async fn found_cluster(
+    sources: &SettingsSources,
+    token: &JoinToken,
+) -> Result<Result<bool, String>, DaemonError> {
+    if !token.is_bootstrap() {
+        return Ok(Ok(false));
+    }
+    let settings = match EffectiveSettings::of(sources)?.complete() {
+        Ok(complete) => complete.settings,
+        Err(missing) => return Ok(Err(missing.to_string())),
+    };
+    let NodeSettings {
+        data_dir,
+        name,
+        listen,
+        seeds,
+        ..
+    } = &settings;
+    match take_part_in_founding(data_dir, token, name, *listen, seeds).await {
+        Err(EnrollError::Storage(error)) => Err(NodeStartError::from(error).into()),
+        result => Ok(result.map_err(|error| Printable(&error).to_string())),
+    }
 }
 
 /// Creates the settings file and the directories of the roles, if possible.
@@ -250,6 +285,7 @@ fn default_options(
     sources: &SettingsSources,
     settings: &NodeSettings,
     token: &JoinToken,
+    is_founder: bool,
 ) -> Vec<Assignment> {
     let mut options = Vec::new();
     if let Some(site) = token.site()
@@ -257,7 +293,10 @@ fn default_options(
     {
         options.push(Assignment::new("site", site.as_str()));
     }
-    if settings.roles.is_empty() && settings.voter {
+    if is_founder && sources.origin_of("voter").is_none() {
+        options.push(Assignment::new("voter", true));
+    }
+    if settings.roles.is_empty() && (settings.voter || is_founder) {
         options.push(Assignment::role(VOTER_ROLE));
     } else if settings.roles.is_empty() && !sources.has_edited_config() {
         options.push(Assignment::role(HOST_ROLE));

@@ -111,7 +111,7 @@ pub(super) async fn set_publishers(node: &NodeHandle, role: &str, rules: Publish
 }
 
 /// The names, section kinds and dependencies of all roles.
-pub(crate) fn specs() -> Vec<RoleSpec> {
+pub fn specs() -> Vec<RoleSpec> {
     ROLES.iter().map(|role| (role.spec)()).collect()
 }
 

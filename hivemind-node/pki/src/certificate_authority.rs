@@ -66,7 +66,10 @@ impl CertificateAuthority {
     /// # Errors
     /// [`CaError`]: the operating system has no randomness.
     pub fn new(cluster: ClusterId) -> Result<Self, CaError> {
-        let key = KeyPair::generate_for(&PKCS_ED25519)?;
+        CertificateAuthority::with_key(cluster, KeyPair::generate_for(&PKCS_ED25519)?)
+    }
+
+    pub(super) fn with_key(cluster: ClusterId, key: KeyPair) -> Result<Self, CaError> {
         let certificate_params = ca_params(cluster, &key, ROOT_PATH_LENGTH)?;
         let certificate = certificate_params.self_signed(&key)?.der().clone();
         Ok(CertificateAuthority {
@@ -90,8 +93,20 @@ impl CertificateAuthority {
         })
     }
 
+    /// Adds a cross certificate that is signed by a key without a certificate of its own.
+    pub(super) fn cross_signed(self, keys: &Ed25519Keys, name: &str) -> Result<Self, CaError> {
+        let mut issuer_params = CertificateParams::default();
+        issuer_params.distinguished_name = common_name(name);
+        let issuer = Issuer::new(issuer_params, KeyPair::try_from(keys.pkcs8())?);
+        let cross_certificate = self.cross_certificate_from(&issuer)?;
+        Ok(CertificateAuthority {
+            cross_certificate: Some(cross_certificate),
+            ..self
+        })
+    }
+
     /// Creates a certificate for the name and key of this CA, signed by another issuer.
-    pub(super) fn cross_certificate_from(
+    fn cross_certificate_from(
         &self,
         issuer: &Issuer<'_, KeyPair>,
     ) -> Result<CertificateDer<'static>, CaError> {

@@ -10,6 +10,7 @@
 //! A valid certificate only allows a connection. The cluster state decides whether the key belongs
 //! to a member, and under which name.
 
+mod bootstrap_token;
 mod browser_certificate;
 mod ca_files;
 mod certificate_authority;
@@ -25,6 +26,7 @@ mod reloadable_peer_verifier;
 mod tls_verifier;
 mod validity;
 
+pub use bootstrap_token::ca_signed_by;
 pub use browser_certificate::BrowserCertificate;
 pub use ca_files::{CertificateFileError, certificate_pem};
 pub use certificate_authority::{CaError, CertificateAuthority, Fingerprint};

@@ -1,9 +1,7 @@
 //! The recovery key as the issuer of a cross certificate. It vouches for the new CA of a restored
 //! cluster whose CA key was lost.
 
-use rcgen::{CertificateParams, Issuer, KeyPair};
-
-use super::certificate_authority::{CaError, CertificateAuthority, common_name};
+use super::certificate_authority::{CaError, CertificateAuthority};
 use crate::node_keys::Ed25519Keys;
 use crate::peer_verifier::RECOVERY_KEY_NAME;
 
@@ -14,14 +12,7 @@ impl CertificateAuthority {
     /// # Errors
     /// [`CaError`].
     pub fn cross_signed_by_recovery_key(self, recovery_key: &Ed25519Keys) -> Result<Self, CaError> {
-        let mut issuer_params = CertificateParams::default();
-        issuer_params.distinguished_name = common_name(RECOVERY_KEY_NAME);
-        let issuer = Issuer::new(issuer_params, KeyPair::try_from(recovery_key.pkcs8())?);
-        let cross_certificate = self.cross_certificate_from(&issuer)?;
-        Ok(CertificateAuthority {
-            cross_certificate: Some(cross_certificate),
-            ..self
-        })
+        self.cross_signed(recovery_key, RECOVERY_KEY_NAME)
     }
 }
 

@@ -13,7 +13,11 @@
 //! | working without a quorum | `table_copies`, `event_queue`, `outbox`, `announcements` |
 //! | service discovery | `registry`, `port_probes`, `route_uses` |
 //! | disaster recovery | `backup`, `recovery` |
-//! | commands and embedded applications | `runs`, `member_watch`, `state_machine` |
+//! | commands and embedded applications | `runs`, `host_description`, `member_watch`, `state_machine` |
+
+// Without that feature, parts of the handle and of the messages to the executor have no user. The
+// build of the workspace has it, and finds what is really unused.
+#![cfg_attr(not(feature = "commands"), allow(dead_code))]
 
 mod announcements;
 mod api_node;
@@ -27,6 +31,7 @@ mod event_queue;
 mod feed;
 mod group_calls;
 mod handle;
+mod host_description;
 pub mod measurements;
 mod member_watch;
 mod migrated_folder;
@@ -37,18 +42,20 @@ mod port_probes;
 mod problem_board;
 mod reconciler;
 mod recovery;
+#[cfg(not(feature = "commands"))]
+mod refused_runs;
 pub mod registry;
 mod rollout_messages;
 mod route_uses;
 mod rpc;
 mod rpc_server;
+#[cfg(feature = "commands")]
 pub mod runs;
 mod runtime_shutdown;
 mod seeds;
 mod services;
 mod state_machine;
 mod table_copies;
-#[cfg(any(test, feature = "testing"))]
 pub mod testing;
 
 use std::collections::BTreeSet;
@@ -74,6 +81,7 @@ use crate::measurements::Measurements;
 use crate::problem_board::ProblemBoard;
 use crate::reconciler::LateHandle;
 use crate::rpc::tunnel::Tunnels;
+#[cfg(feature = "commands")]
 use crate::runs::local_files::RunFiles;
 use crate::table_copies::TableCopies;
 
@@ -86,6 +94,7 @@ pub use backup::one_region::{
 pub use backup::sealed_text::MIN_PASSPHRASE;
 pub use backup::stream::backup_failures;
 pub use driver::{AppliedEvent, NodeStatus, ProtocolRuntime, RoleReport, StopReason};
+pub use enroll::JoinTokenRequest;
 pub use event_queue::{Disposal, EventQueue, Selection as SetAsideSelection};
 pub use feed::{Feed, FeedItem};
 pub use handle::{NodePublishError, ReadError, RegionCopy, SurveyError, until_offline};
@@ -93,9 +102,8 @@ pub use hivemind_storage::{DiskBudget, DiskUse};
 pub use member_watch::{Member, MemberEvent, MemberWatch};
 pub use node::{
     CaRotationError, ClusterProblems, CredentialSecret, DEFAULT_RESTART_GRACE, Error, JoinError,
-    JoinTokenRequest, MembershipError, NewCredential, Node, NodeBuilder, NodeStartError,
-    SecretCreationError, ServeError, advertised_addresses, issue_credential_by,
-    keep_last_working_replica, own_address,
+    MembershipError, NewCredential, Node, NodeBuilder, NodeStartError, SecretCreationError,
+    ServeError, advertised_addresses, issue_credential_by, keep_last_working_replica, own_address,
 };
 pub use pipeline::max_chunk_size;
 pub use reconciler::ApplyStatus;
@@ -104,19 +112,21 @@ pub use route_uses::release_guard;
 pub use rpc::error::RpcError;
 pub use rpc::member_checks::find_working_member;
 pub use rpc::tunnel::{Tunnel, try_open_tunnel};
+#[cfg(feature = "commands")]
 pub use runs::rollout::forbid_reboots;
+#[cfg(feature = "commands")]
 pub use runs::upload::Upload;
 pub use runtime_shutdown::shut_down_promptly;
 pub use seeds::{DEFAULT_PORT, Seed, SeedError, resolve_concurrently};
 pub use services::Services;
 pub use state_machine::{
-    Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
+    MaybeStaleOutput, Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
 };
 pub use table_copies::{CopyPrefixes, CopyPrefixesError, CopyStatus};
 
 /// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node
 /// running.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct NodeHandle {
     requests: mpsc::Sender<Request>,
     view: watch::Receiver<Option<Arc<View>>>,
@@ -145,6 +155,7 @@ pub struct NodeHandle {
     shared_waits: SharedWaits,
     recent_commit: RecentCommit,
     commands: watch::Sender<Commands>,
+    #[cfg(feature = "commands")]
     run_files: RunFiles,
     tunnels: Tunnels,
     /// What other members send about the backups of regions.
@@ -155,4 +166,13 @@ pub struct NodeHandle {
     is_boot_reported: watch::Sender<bool>,
     /// The regions of its site that have no sessions from before that reboot.
     regions_knowing_boot: watch::Sender<BTreeSet<String>>,
+}
+
+/// The derived form would print the whole cluster, and add code for all its types to each binary.
+impl std::fmt::Debug for NodeHandle {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("NodeHandle")
+            .field("name", &self.driver_status.borrow().machine.name)
+            .finish_non_exhaustive()
+    }
 }

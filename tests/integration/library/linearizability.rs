@@ -10,7 +10,8 @@ use std::time::Duration;
 use hivemind_node::client::{
     ClientError, Consistency, NewRecord, Refusal, RegionClient, Revision, StreamName, Subject,
 };
-use hivemind_node::testing::TestCluster;
+use hivemind_node::testing::TestClusterOptions;
+use hivemind_node::{Grants, JoinTokenRequest};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
 use tokio::sync::watch;
 use tokio::time::interval;
@@ -165,7 +166,12 @@ async fn wait_for(count: &mut watch::Receiver<u64>, operations: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn operations_are_linearizable_while_voters_crash_and_are_cut_off() {
-    let mut cluster = TestCluster::start(4).await.unwrap();
+    let writers = JoinTokenRequest::for_hosts(1).with_grants(Grants::everything());
+    let mut cluster = TestClusterOptions::new(4)
+        .token(writers)
+        .start()
+        .await
+        .unwrap();
     for (round, voter) in ["node1", "node2", "node3"].into_iter().enumerate() {
         let history: History = Arc::new(std::array::from_fn(|_| {
             Mutex::new(LinearizabilityTester::new(Key::default()))

@@ -8,7 +8,7 @@ use hivemind_core::wire::command::Refusal;
 use hivemind_node::testing::TestClusterOptions;
 use hivemind_node::{
     Condition, Grants, JoinToken, JoinTokenRequest, MemberEvent, MemberWatch, MembershipError,
-    Node, NodeBuilder, Right, Section, Settings,
+    Node, NodeBuilder, Right, Section, Settings, View,
 };
 use hivemind_test_support::wait::within;
 use serde::{Deserialize, Serialize};
@@ -233,14 +233,15 @@ async fn without_a_quorum_a_watch_goes_on_and_says_what_it_cannot_know() {
 }
 
 #[tokio::test]
-async fn a_killed_voter_is_down_although_it_stays_a_member() {
+async fn a_killed_voter_is_down_and_leaves_the_list_of_members() {
     let mut cluster = TestClusterOptions::new(4).start().await.unwrap();
     let node = cluster.node("node4").unwrap().clone();
     let mut watch = node.watch_members().await.unwrap();
     read_until(&mut watch, "Listed").await;
     cluster.kill("node2").await.unwrap();
     read_until(&mut watch, "down node2").await;
-    assert_eq!(node.view().unwrap().members().count(), 4);
+    let lacks_it = |view: &View| view.members().all(|one| one.name.as_str() != "node2");
+    within("the list lacks it", node.wait_for_view(lacks_it)).await;
     cluster.restart("node2").await.unwrap();
     read_until(&mut watch, "up node2").await;
 }

@@ -18,7 +18,7 @@ use hivemind_node::client::{
     Revision, Settlement, StreamConfig, StreamName, Subject, SubjectFilter,
 };
 use hivemind_node::testing::{TestCluster, TestClusterOptions, Views};
-use hivemind_node::{NodeHandle, NodeId, RegionName, Timing};
+use hivemind_node::{JoinTokenRequest, NodeHandle, NodeId, RegionName, Timing};
 use hivemind_test_support::wait::within;
 
 fn name(text: &str) -> StreamName {
@@ -30,6 +30,16 @@ fn record(subject: &str, body: &str) -> NewRecord {
         Subject::new(subject).unwrap(),
         body.as_bytes().to_vec().into(),
     )
+}
+
+/// Three voters, and a node that may do everything with records.
+async fn four_writers() -> TestCluster {
+    let token = JoinTokenRequest::for_hosts(1).with_grants(Grants::everything());
+    TestClusterOptions::new(4)
+        .token(token)
+        .start()
+        .await
+        .unwrap()
 }
 
 /// A cluster in which these nodes take part in the region `eu`, which exists.
@@ -222,7 +232,7 @@ fn region(cluster: &TestCluster, node: &str) -> RegionClient {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_node_reads_and_writes_and_watchers_survive_the_loss_of_a_voter() {
-    let mut cluster = TestCluster::start(4).await.unwrap();
+    let mut cluster = four_writers().await;
     let voter = region(&cluster, "node1");
     let other = region(&cluster, "node4");
     let first = within(
@@ -349,7 +359,7 @@ async fn a_watcher_of_a_table_gets_all_keys_after_a_gap() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
-    let cluster = TestCluster::start(4).await.unwrap();
+    let cluster = four_writers().await;
     let voter = region(&cluster, "node1");
     let host = region(&cluster, "node4");
     let mut expected = vec![
@@ -395,7 +405,7 @@ async fn a_watcher_on_a_host_with_a_copy_of_the_table_sees_every_change() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_readers_share_a_consumer() {
-    let cluster = TestCluster::start(4).await.unwrap();
+    let cluster = four_writers().await;
     let client = region(&cluster, "node4");
     let config = StreamConfig::log(None);
     let create = requests::ConfigureStream {
@@ -494,7 +504,7 @@ async fn create_credential(cluster: &TestCluster, grant: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_answers_from_its_copy_while_no_voter_answers() {
-    let mut cluster = TestCluster::start(4).await.unwrap();
+    let mut cluster = four_writers().await;
     let kv = name("kv");
     let other = region(&cluster, "node4");
     // More keys than one response has.
@@ -701,7 +711,7 @@ impl NodeAccess for CountedTrips {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_fetch_is_one_round_trip_that_acknowledges_and_returns_the_bodies() {
-    let cluster = TestCluster::start(4).await.unwrap();
+    let cluster = four_writers().await;
     let client = region(&cluster, "node1");
     let create = requests::ConfigureStream {
         stream: name("orders"),

@@ -258,3 +258,40 @@ fn a_voter_without_named_roles_is_an_observer_if_its_token_allows_that() {
         );
     }
 }
+
+#[test]
+fn daemons_with_one_template_found_one_cluster_whose_voters_are_the_seeds() {
+    let ports = [free_port(), free_port(), free_port(), free_port()];
+    let seeds = [0, 1, 2].map(|number| format!("127.0.0.1:{}", ports[number]));
+    let token = Host::new()
+        .hivemind(&["token", "create", "--bootstrap", "3", "--label", "fleet"])
+        .success();
+    let hosts = [0, 1, 2, 3].map(|number| {
+        let shared = SHARED.replacen(":0'", &format!(":{}'", ports[number]), 1);
+        let host = machine(
+            &format!("n{number}"),
+            &format!("seeds = {seeds:?}\n{shared}"),
+        );
+        fs::write(host.path("join-token"), &token).unwrap();
+        host
+    });
+    let mut first = hosts[2].spawn_daemon(&[]);
+    let log = first.wait_for_log("cannot start yet, and waits");
+    assert!(log.contains(&seeds[0]) || log.contains(&seeds[1]), "{log}");
+    first.stop();
+
+    let _daemons = hosts.each_ref().map(|host| host.spawn_daemon(&[]));
+    hosts[0].poll(&["members"], |members: &Members| {
+        let eligible = members.members.iter().filter(|one| one.voter_eligible);
+        let mut names = Vec::from_iter(eligible.map(|one| one.name.as_str()));
+        names.sort_unstable();
+        members.members.len() == 4 && names == ["n0", "n1", "n2"]
+    });
+    for voter in &hosts[..3] {
+        assert_eq!(setting(voter, "voter").0, "true");
+        voter.poll(&["token", "list"], |tokens: &Value| {
+            tokens["tokens"][0]["label"] == "fleet" && tokens["tokens"][0]["uses_left"] == 99
+        });
+    }
+    hosts[1].hivemind(&["token", "delete", "fleet"]).success();
+}

@@ -13,6 +13,7 @@
 //! | [`clients`], [`region_clients`], [`ledger`] | clients of the control plane and of the region `global`, as input for the checkers |
 //! | [`program`], [`journal_client`] | the state machine of an application, and its client |
 //! | [`convergence`], [`latency_samples`], [`traffic`], [`trace`] | measurements and traces |
+//! | [`bootstrap`] | machines that found a cluster with one token |
 //! | [`cluster`] | a small API over a world, for tests |
 //! | [`scenario`], [`parallel_runs`], [`summary`], [`cli`] | what the binary `hivemind-sim` runs and prints |
 //!
@@ -20,6 +21,7 @@
 //! the order of a hash map.
 
 pub mod bandwidth;
+pub mod bootstrap;
 pub mod byzantine_member;
 pub mod checkers;
 pub mod cli;

@@ -324,7 +324,8 @@ impl SimNode {
                 .collect(),
             awaits_seeds: false,
             first_voters: Vec::new(),
-            bootstrap: (self.slot == Slot(0) && !is_bootstrapped).then_some(shared.bootstrap),
+            bootstrap: (self.slot == Slot(0) && !is_bootstrapped)
+                .then_some(shared.bootstrap.clone()),
             recovered: self.disk.recover(),
             settings: self.settings(shared),
             keys: self.keys.clone(),

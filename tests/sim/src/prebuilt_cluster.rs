@@ -26,7 +26,7 @@ pub fn write_disks(shared: &SharedStartup, nodes: &mut [SimNode], voters: u64) -
     let first = members.next().expect("a cluster has a first node");
     let limits = shared.settings.control.neighborhoods;
     let cluster = PrebuiltCluster::new(
-        shared.bootstrap,
+        shared.bootstrap.clone(),
         limits,
         first,
         members,

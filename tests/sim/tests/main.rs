@@ -1,5 +1,6 @@
 //! Simulations of many seeds. Run them with `./test tests/sim/tests`.
 
+mod bootstrap;
 mod chaos;
 mod checker_coverage;
 mod cli;

@@ -23,7 +23,8 @@ def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() ->
         return reader.sh("eu1", f"{member} | .id'")
 
     page = "docs/guides/embedding.md"
-    for block, example in zip(blocks_of(page, "rust"), ["watch_members", "embedded_node"], strict=False):
+    watching, _template, offering, *_ = blocks_of(page, "rust")
+    for block, example in [(watching, "watch_members"), (offering, "embedded_node")]:
         assert block in Path(f"examples/{example}.rs").read_text()
     with Reader(page) as reader:
         reader.cluster("eu1")

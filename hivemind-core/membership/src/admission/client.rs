@@ -50,6 +50,8 @@ struct Attempt {
     nonce: Option<u64>,
     /// The id of the node's last membership, which the new one replaces.
     previous: Option<NodeId>,
+    /// The host was not admitted for the vote that its settings have, so it asks without it.
+    is_vote_refused: bool,
     /// A grant was accepted, and is being written to disk.
     grant_accepted: bool,
     /// A member requested a new snapshot. It continues to work meanwhile.
@@ -320,7 +322,7 @@ impl Admission {
             key: ctx.keys.public(),
             addresses: own.declared_addresses(ctx).to_vec(),
             roles: own.profile.roles.clone(),
-            voter_eligible: own.profile.voter_eligible,
+            voter_eligible: own.profile.voter_eligible && !self.client.attempt.is_vote_refused,
             features: ctx.settings.features.clone(),
             previous: self.client.attempt.previous,
         };
@@ -555,6 +557,14 @@ impl Admission {
         if let Refusal::StillMember { node } = refusal {
             // If the request already named it, the timer retries the request.
             if self.client.attempt.previous.replace(node) != Some(node) {
+                let request = self.join_request(own, ctx);
+                ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, request);
+            }
+            return None;
+        }
+        // As a member, it asks for the vote again, and reports a refusal as a problem.
+        if refusal == Refusal::VoterNotAdmitted {
+            if !std::mem::replace(&mut self.client.attempt.is_vote_refused, true) {
                 let request = self.join_request(own, ctx);
                 ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, request);
             }

@@ -56,7 +56,9 @@ use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{ClusterId, Epoch, GroupId, Index, NodeId, ProposalId, PublicKey};
 use hivemind_types::settings::ControlSettings;
 use hivemind_types::time::{Now, Time, Timestamp};
-use hivemind_types::wire::access::{AdmissionPolicy, EnrolledKey, EnrollmentInfo, Label, Token};
+use hivemind_types::wire::access::{
+    AdmissionPolicy, EnrolledKey, EnrollmentInfo, FirstAdmissions, Label, Token,
+};
 use hivemind_types::wire::command::{Proposal, VoterOverride};
 use hivemind_types::wire::control_operation::ControlOperation;
 use hivemind_types::wire::event::LogEvent;
@@ -137,15 +139,17 @@ impl ControlPlane {
         seed: u64,
         ctx: &mut Context<'_>,
     ) -> ControlPlane {
-        ControlPlane::bootstrap_with(cluster, tag, first, BTreeSet::new(), seed, ctx)
+        ControlPlane::bootstrap_with(cluster, tag, first, BTreeSet::new(), None, seed, ctx)
     }
 
-    /// Like [`ControlPlane::bootstrap`], for a node that has installed these state machines.
+    /// Like [`ControlPlane::bootstrap`], for a node that has installed these state machines, or
+    /// has a bootstrap token.
     pub fn bootstrap_with(
         cluster: ClusterId,
         tag: u64,
         mut first: MemberInfo,
         state_machines: BTreeSet<RegionName>,
+        admissions: Option<&FirstAdmissions>,
         seed: u64,
         ctx: &mut Context<'_>,
     ) -> ControlPlane {
@@ -170,6 +174,9 @@ impl ControlPlane {
             .with_recovery_key(ctx.settings.control.recovery_key);
         for name in state_machines {
             state.cluster_state.add_first_state_machine(name);
+        }
+        if let Some(admissions) = admissions {
+            state.admission.admit_first(admissions, ctx.now.wall);
         }
         ControlPlane::start(
             RaftGroup::bootstrap((GroupId::CONTROL, None), node, state, seed, ctx),

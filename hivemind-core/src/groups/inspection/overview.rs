@@ -26,6 +26,8 @@ pub struct GroupStatus {
     pub name: String,
     /// The leader, if the node knows it.
     pub leader: Option<NodeId>,
+    /// The Raft term of this node's replica.
+    pub term: u64,
     /// The number of commands that the node has applied. `None` if it has no copy of the data.
     pub applied: Option<Index>,
     /// The voters. During a change these are the old and the new ones.
@@ -65,6 +67,7 @@ impl<'a> Overview<'a> {
                 group: id,
                 name: group.name.clone(),
                 leader: group.replica.status.leader,
+                term: group.replica.status.term,
                 applied: group.replica.status.position,
                 voters: configuration
                     .into_iter()

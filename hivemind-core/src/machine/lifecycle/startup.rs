@@ -35,6 +35,7 @@ use crate::role::{InstalledRole, InstalledRoles};
 use crate::settings::Settings;
 use crate::time::Now;
 use crate::view::ViewChanges;
+use crate::wire::access::FirstAdmissions;
 use crate::wire::grants::Grants;
 use crate::wire::member_info::MemberInfo;
 use crate::wire::region::RegionName;
@@ -105,13 +106,15 @@ impl Startup {
     }
 }
 
-/// The identity of a new cluster. The driver chooses both values at random.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// How a new cluster begins. The driver chooses the id and the tag at random.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterBootstrap {
     /// The id of the cluster.
     pub cluster: ClusterId,
     /// The tag of its first epoch.
     pub tag: u64,
+    /// `None` unless a bootstrap token founds it.
+    pub admissions: Option<FirstAdmissions>,
 }
 
 /// Why a machine cannot start. Nothing was written to disk.
@@ -299,10 +302,13 @@ impl Machine {
             .is_some_and(|identity| !identity.was_voter());
         match (&self.identity, bootstrap) {
             (None, Some(bootstrap)) => self.bootstrap_cluster(bootstrap),
-            (Some(identity), Some(_)) if bootstrap_is_unfinished && identity.node == FIRST => {
+            (Some(identity), Some(bootstrap))
+                if bootstrap_is_unfinished && identity.node == FIRST =>
+            {
                 let unfinished = ClusterBootstrap {
                     cluster: identity.cluster,
                     tag: identity.epoch.tag,
+                    ..bootstrap
                 };
                 // New logs replace those of the first attempt, which must not be taken for the
                 // copies of this node.
@@ -395,6 +401,7 @@ impl Machine {
             bootstrap.tag,
             first,
             self.groups.programs(),
+            bootstrap.admissions.as_ref(),
             self.raft_seed,
             &mut context!(self),
         );

@@ -21,6 +21,10 @@ use crate::wire::host_config::Section;
 /// The half of a role that has effects outside the node: it applies the desired state, and may
 /// publish what it observes. Only [`apply`](Self::apply) is required. Simulations leave this half
 /// out.
+#[diagnostic::on_unimplemented(
+    message = "`{Self}` cannot apply the desired state of this role, which is `{D}`",
+    note = "implement `Apply<{D}>` for it"
+)]
 pub trait Apply<D>: Send + 'static {
     /// Why a call failed. The status reports it.
     type Error: Error + Send + Sync + 'static;

@@ -4,7 +4,9 @@
 //! by the hash of its secret. A node that forwards an enrollment therefore learns nothing that it
 //! could use.
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -129,6 +131,30 @@ pub struct TokenInfo {
     pub token: Token,
 }
 
+/// What a cluster admits from its beginning, if a bootstrap token has founded it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstAdmissions {
+    /// The other founders. Like the first member, they may do everything.
+    pub founders: BTreeMap<PublicKey, NodeName>,
+    /// The public key of the token.
+    pub token: PublicKey,
+    /// What the token gives to all other hosts.
+    pub terms: TokenTerms,
+}
+
+/// The properties of a join token that no cluster stores yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenTerms {
+    /// See [`Token::label`].
+    pub label: Label,
+    /// See [`Token::permissions`].
+    pub permissions: NodePermissions,
+    /// The TTL, from the moment at which a cluster stores the token.
+    pub ttl: Duration,
+    /// See [`Token::uses`].
+    pub uses: u32,
+}
+
 /// An enrolled key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EnrolledKey {
@@ -197,7 +223,7 @@ pub struct EnrollmentInfo {
     pub name: NodeName,
     /// What the node may do.
     pub permissions: NodePermissions,
-    /// The public key of the join token that it enrolled with. `None` for the first member of the
+    /// The public key of the join token that it enrolled with. `None` for a founder of the
     /// cluster, which may do everything.
     pub token: Option<PublicKey>,
     /// The index of the event with which it joined first. `None` if it has not joined yet.

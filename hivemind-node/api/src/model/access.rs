@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// The rights of the client that asks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OwnAccess {
     /// The name in which it writes.
     pub name: String,

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use super::actions::ActionOutcome;
 
 /// The settings of the automatic certificates, and the state of each server name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AcmeStatus {
     /// The allowed domains. Each includes the names below it. Without any, no CA is contacted.
     pub domains: Vec<String>,
@@ -39,7 +40,8 @@ pub struct AcmeStatus {
 }
 
 /// The automatic certificate of one server name. Times are milliseconds since 1970.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AcmeName {
     /// The server name.
     pub name: String,
@@ -61,7 +63,8 @@ pub struct AcmeName {
 }
 
 /// Allows domains. A missing field keeps its former value.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AcmeEnableBody {
     /// The domains to add or change, such as `example.org`. The others keep their CA.
@@ -87,7 +90,8 @@ pub struct AcmeEnableBody {
 }
 
 /// Ends the orders and renewals for domains.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AcmeDisableBody {
     /// The domains to remove. Default: all.
@@ -96,7 +100,8 @@ pub struct AcmeDisableBody {
 }
 
 /// Repeats failed orders now.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct AcmeRetryBody {
     /// The server name. Default: all that have failed.
@@ -105,7 +110,8 @@ pub struct AcmeRetryBody {
 }
 
 /// The result of a change of the automatic certificates.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AcmeChange {
     /// Whether it was made.
     pub outcome: ActionOutcome,

@@ -12,7 +12,8 @@ pub(super) const GRANT_PATTERN: &str = concat!(
 );
 
 /// An action on a member.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
     /// Ends the membership. The host can join again with a new join token.
@@ -30,7 +31,8 @@ pub enum Action {
 }
 
 /// The optional body of an action.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ActionBody {
     /// The id that the member must have. If the name belongs to another member now, nothing is done.
@@ -45,40 +47,46 @@ pub struct ActionBody {
 }
 
 /// The optional body when a host is drained.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DrainMemberBody {
     /// The id that the member must have. If the name belongs to another member now, nothing is done.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
     /// Why, for other operators. 1 to 64 characters.
-    #[schemars(
-        length(min = 1, max = 64),
-        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 64),
+            regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+        )
     )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
 
 /// What a host may do. It must perform no other role now. Omitted fields do not change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct PermissionsBody {
     /// All roles that the host may have: at most 16, without duplicates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")), extend("uniqueItems" = true))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")), extend("uniqueItems" = true)))]
     pub roles: Option<Vec<String>>,
     /// Whether it may become a voter. It may then also do everything with records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voter: Option<bool>,
     /// All grants on records, such as `write global/orders` or `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
+    #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = GRANT_PATTERN))))]
     pub grants: Option<Vec<String>>,
 }
 
 /// What a host may do after the change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PermissionsResult {
     /// The name of the host.
     pub name: String,
@@ -99,7 +107,8 @@ pub struct PermissionsResult {
 }
 
 /// The result of an action.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ActionResult {
     /// The action that was requested.
     pub action: Action,
@@ -116,7 +125,8 @@ pub struct ActionResult {
 }
 
 /// The join token that admitted an evicted host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct EvictedToken {
     /// The id of the token.
     pub id: String,
@@ -127,7 +137,8 @@ pub struct EvictedToken {
 }
 
 /// The optional body of a leadership transfer.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TransferBody {
     /// The name of the new leader. Default: the voter whose log is most up to date.
@@ -136,7 +147,8 @@ pub struct TransferBody {
 }
 
 /// The result of a leadership transfer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LeaderTransferResult {
     /// The new leader, if this node knows it; only voters do. In a dry run, the requested target.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -148,7 +160,8 @@ pub struct LeaderTransferResult {
 }
 
 /// Whether a request was carried out.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ActionOutcome {
     /// Dry run: nothing was changed. The request would be accepted now.

@@ -9,7 +9,8 @@ pub const PROBLEM_PREFIX: &str = "urn:hivemind:problem:";
 pub const LOST_RECORDS: &str = "lost-records";
 
 /// The body of every response with a status of 400 or higher (RFC 9457, `application/problem+json`).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ApiErrorBody {
     /// The problem type as a URI: [`PROBLEM_PREFIX`] and a name. Programs should check this field.
     #[serde(rename = "type")]

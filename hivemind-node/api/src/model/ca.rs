@@ -6,7 +6,8 @@ use super::actions::ActionOutcome;
 use super::member_ref::MemberRef;
 
 /// The CAs that this node trusts.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CaStatus {
     /// The CA that issues certificates.
     pub current: CaCertificate,
@@ -23,7 +24,8 @@ pub struct CaStatus {
 }
 
 /// The certificate of a CA.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CaCertificate {
     /// SHA-256 of the CA's public key, in hexadecimal. Join tokens contain it.
     pub fingerprint: String,
@@ -32,7 +34,8 @@ pub struct CaCertificate {
 }
 
 /// The result of starting a CA rotation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RotateAuthorityResult {
     /// The fingerprint of the new CA. Missing in a dry run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -47,7 +50,8 @@ pub struct RotateAuthorityResult {
 }
 
 /// The optional body of a request to retire the former CA.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RetireBody {
     /// Retire it even if some nodes may still have a certificate from it.
@@ -56,7 +60,8 @@ pub struct RetireBody {
 }
 
 /// The result of retiring the former CA.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RetireAuthorityResult {
     /// Whether the former CA was retired or the request only checked.
     pub outcome: ActionOutcome,

@@ -9,7 +9,8 @@ use super::host_services::{ReportBody, ReportedStatus};
 use super::member_ref::MemberState;
 
 /// The configs that this node stores, sorted by host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Configs {
     /// The configs of this page.
     pub configs: Vec<Config>,
@@ -23,7 +24,8 @@ pub struct Configs {
 }
 
 /// The current config of a host, without the contents of its sections.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Config {
     /// The host's name.
     pub host: String,
@@ -40,7 +42,8 @@ pub struct Config {
 }
 
 /// The kind and size of a section.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SectionSummary {
     /// The section's kind.
     pub kind: String,
@@ -49,7 +52,8 @@ pub struct SectionSummary {
 }
 
 /// A config with the contents of its sections.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConfigDetail {
     /// Host, version and list of sections.
     #[serde(flatten)]
@@ -59,7 +63,8 @@ pub struct ConfigDetail {
 }
 
 /// The content of a section: `json`, or `base64` if it is not JSON.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SectionContent {
     /// The section's kind.
     pub kind: String,
@@ -72,14 +77,16 @@ pub struct SectionContent {
 }
 
 /// Stream event `removed`: the host no longer has a config.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HostRemoved {
     /// The host's name.
     pub host: String,
 }
 
 /// Stream event `synced`: all current items were sent, and the events after it are changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SyncCompleted {
     /// The number of configs, services or members that this node knows.
     pub count: u64,
@@ -88,7 +95,8 @@ pub struct SyncCompleted {
 }
 
 /// The services of all known hosts, sorted by name and host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Services<T = ListedInstance> {
     /// The services of this page.
     pub services: Vec<T>,
@@ -105,7 +113,8 @@ pub struct Services<T = ListedInstance> {
 }
 
 /// The services of a host that failed, left or was evicted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FormerHost {
     /// The name of the host.
     pub host: String,
@@ -116,7 +125,8 @@ pub struct FormerHost {
 }
 
 /// A service on one host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ListedInstance {
     /// The service's name.
     pub name: String,
@@ -129,12 +139,12 @@ pub struct ListedInstance {
     pub port: u16,
     /// The address for clients: the host's first address, and the port. Missing if the host publishes no address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "Option<String>")]
+    #[cfg_attr(feature = "schema", schemars(with = "Option<String>"))]
     pub address: Option<SocketAddr>,
     /// The tags, in the order of the host file.
     pub tags: Vec<String>,
     /// The host's addresses.
-    #[schemars(with = "Vec<String>")]
+    #[cfg_attr(feature = "schema", schemars(with = "Vec<String>"))]
     pub addresses: Vec<IpAddr>,
     /// The host's state as this node sees it.
     pub state: MemberState,
@@ -200,7 +210,7 @@ pub struct ListedInstance {
     pub distance: Option<u16>,
     /// Its private addresses, if it is in another site that is behind NAT. They are not in `addresses`. Missing if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(with = "Vec<String>")]
+    #[cfg_attr(feature = "schema", schemars(with = "Vec<String>"))]
     pub withheld_addresses: Vec<IpAddr>,
     /// The labels of its host: `rack=a7` has the name `rack`, and `edge` an empty value. Missing if there are none.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -368,7 +378,8 @@ impl ListedInstance {
 }
 
 /// Where and by whom a service instance was registered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Registration {
     /// The path of the entry in the registry: `srv/dm/host1`.
     pub entry: String,
@@ -377,7 +388,8 @@ pub struct Registration {
 }
 
 /// The state of a service instance.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ServiceStatus {
     /// The host is unreachable, so its last report is old.

@@ -12,7 +12,8 @@ use super::tokens::Right;
 const MAX_SECONDS: u64 = 316_224_000;
 
 /// The API credentials, without their secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Credentials {
     /// All credentials, sorted by id. The last 100 that have expired are among them.
     pub credentials: Vec<CredentialDetail>,
@@ -22,7 +23,8 @@ pub struct Credentials {
 }
 
 /// An API credential with its lifetime and last use.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CredentialDetail {
     /// Its name and rights.
     #[serde(flatten)]
@@ -70,7 +72,8 @@ impl From<Credential> for CredentialDetail {
 }
 
 /// A request with a credential.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CredentialUse {
     /// Its time, in milliseconds since 1970.
     pub time_ms: u64,
@@ -79,7 +82,8 @@ pub struct CredentialUse {
 }
 
 /// The end of a secret that a rotation has replaced.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FormerSecretEnd {
     /// When it stops working, in milliseconds since 1970.
     pub expires_ms: u64,
@@ -89,13 +93,17 @@ pub struct FormerSecretEnd {
 }
 
 /// The properties of a new credential.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct CredentialBody {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(
-        length(min = 1, max = 64),
-        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 64),
+            regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+        )
     )]
     pub label: String,
     /// What the credential allows, except for records. Default: nothing.
@@ -103,7 +111,7 @@ pub struct CredentialBody {
     pub right: Option<Right>,
     /// What it allows for records, such as `write global/orders` or `read */*`. Default: `right` for all records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
+    #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = GRANT_PATTERN))))]
     pub grants: Option<Vec<String>>,
     /// Whether it reads metrics and lists of targets, and nothing else. Not with `right` or `grants`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -114,13 +122,16 @@ pub struct CredentialBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>"
     )]
-    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_SECONDS)))]
     pub ttl_s: Option<u64>,
     /// A secret that programs have already, such as a token of Consul. The cluster stores only its hash. Default: a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(
-        with = "Option<String>",
-        regex(pattern = "^[A-Za-z0-9._~+/=-]{1,256}$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            with = "Option<String>",
+            regex(pattern = "^[A-Za-z0-9._~+/=-]{1,256}$")
+        )
     )]
     pub secret: Option<AdoptedSecret>,
 }
@@ -157,7 +168,8 @@ impl std::fmt::Debug for AdoptedSecret {
 
 /// What a credential allows from now on. Omitted fields do not change, except that a demotion also
 /// lowers a grant on `*/*`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct CredentialRights {
     /// What it allows, except for records.
@@ -168,23 +180,25 @@ pub struct CredentialRights {
     pub no_right: bool,
     /// All grants on records, such as `write global/orders` or `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
+    #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = GRANT_PATTERN))))]
     pub grants: Option<Vec<String>>,
 }
 
 /// The new lifetime of a credential.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
-#[schemars(extend("required" = ["ttl_s"]))]
+#[cfg_attr(feature = "schema", schemars(extend("required" = ["ttl_s"])))]
 pub struct LifetimeBody {
     /// The lifetime from now, in seconds. With `null`, it does not expire.
     #[serde(deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>")]
-    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_SECONDS)))]
     pub ttl_s: Option<u64>,
 }
 
 /// How a credential gets a new secret.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RotationBody {
     /// How long the former secrets still work, in seconds. Default: one day.
@@ -193,12 +207,13 @@ pub struct RotationBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<0, MAX_SECONDS, _, _>"
     )]
-    #[schemars(range(max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_SECONDS)))]
     pub overlap_s: Option<u64>,
 }
 
 /// An API credential, without its secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Credential {
     /// The id of the credential: 16 hexadecimal digits.
     pub id: String,
@@ -235,7 +250,8 @@ impl Credential {
 }
 
 /// The result of changing what a credential allows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ChangedCredential {
     /// The credential after the change.
     pub credential: Credential,
@@ -252,7 +268,8 @@ pub struct ChangedCredential {
 }
 
 /// A new credential with its secret. `Debug` hides the secret.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct NewCredential {
     /// The id of the credential.
     pub id: String,

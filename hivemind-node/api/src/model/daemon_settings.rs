@@ -3,14 +3,16 @@
 use serde::{Deserialize, Serialize};
 
 /// All settings of a daemon, in the order of the manual.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct DaemonSettings {
     /// The settings with a value, and the enabled roles.
     pub settings: Vec<DaemonSetting>,
 }
 
 /// The value of a setting, and where it comes from.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct DaemonSetting {
     /// The path of the setting, such as `http.listen`, or of a role, such as `roles.host`.
     pub setting: String,
@@ -21,14 +23,16 @@ pub struct DaemonSetting {
 }
 
 /// The result of a reload.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Reloaded {
     /// The settings that differ from those that the daemon has used so far.
     pub changes: Vec<SettingChange>,
 }
 
 /// A setting that has changed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SettingChange {
     /// The path of the setting or role.
     pub setting: String,

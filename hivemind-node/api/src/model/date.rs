@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// The date that a region has accepted.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConfirmedDate {
     /// The name of the region.
     pub region: String,

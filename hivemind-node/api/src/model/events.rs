@@ -8,7 +8,8 @@ use super::member_ref::MemberRef;
 use super::members::VotingStatus;
 
 /// A page of consecutive events, oldest first.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct EventPage {
     /// The events of this page.
     pub events: Vec<LoggedEvent>,
@@ -23,7 +24,8 @@ pub struct EventPage {
 }
 
 /// A range of events that this node does not have.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Gap {
     /// The requested position. Missing if the request had none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,7 +37,8 @@ pub struct Gap {
 }
 
 /// An event with its position in the log.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LoggedEvent {
     /// The position of the event, also its id in the stream.
     pub position: String,
@@ -48,7 +51,8 @@ pub struct LoggedEvent {
 }
 
 /// A change of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Event {
     /// A node became a member.
@@ -121,7 +125,7 @@ pub enum Event {
         /// The member that it concerns.
         member: MemberRef,
         /// The addresses where it listens.
-        #[schemars(with = "Vec<String>")]
+        #[cfg_attr(feature = "schema", schemars(with = "Vec<String>"))]
         addresses: Vec<SocketAddr>,
     },
     /// Old events were removed from the log.
@@ -242,7 +246,8 @@ pub enum Event {
 }
 
 /// Why a membership ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum LeaveReason {
     /// The member failed: it did not answer.

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::member_ref::MemberRef;
 
 /// The control plane or a region, according to what its voters have answered just now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct VoterGroup {
     /// The name of the region or state machine. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -21,7 +22,8 @@ pub struct VoterGroup {
 }
 
 /// The copy that a member has of a Raft group.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct VoterCopy {
     /// The member that it is about.
     pub member: MemberRef,
@@ -30,7 +32,8 @@ pub struct VoterCopy {
 }
 
 /// What a member has answered about its copy. Only a current one counts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum VoterCopyState {
     /// The member hears a leader, and has caught up.
@@ -44,7 +47,8 @@ pub enum VoterCopyState {
 }
 
 /// Whether all Raft groups continue if a member stops now.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CanStop {
     /// The member that it is about.
     pub member: MemberRef,
@@ -55,7 +59,8 @@ pub struct CanStop {
 }
 
 /// How far a member is with the transfer or the repair of its copy of a region.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct CopyProgress {
     /// The name of the region.
     pub region: String,

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::actions::ActionOutcome;
 
 /// The optional features that this node or a member supports.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Features {
     /// The features, sorted by name.
     pub features: Vec<Feature>,
@@ -14,7 +15,8 @@ pub struct Features {
 }
 
 /// An optional feature.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Feature {
     /// The name of the feature.
     pub name: String,
@@ -39,7 +41,8 @@ pub struct Feature {
 }
 
 /// The result of enabling a feature, of holding it back, or of releasing it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FeatureResult {
     /// The name of the feature.
     pub feature: String,

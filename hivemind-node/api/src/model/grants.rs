@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::actions::ActionOutcome;
 
 /// Whether the cluster checks grants.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GrantsSetting {
     /// If false, every member and every valid credential may do everything with records.
@@ -13,7 +14,8 @@ pub struct GrantsSetting {
 }
 
 /// The result of switching grants on or off.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SwitchedGrants {
     /// Whether grants limit the access to records from now on.
     pub enabled: bool,

@@ -19,7 +19,7 @@ macro_rules! with_check_options {
         pub struct $name {
             $($fields)*
             /// The longest time for an answer in seconds.
-            #[schemars(range(min = 1, max = 60))]
+            #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 60)))]
             #[serde(
                 default,
                 deserialize_with = "optional_integer",
@@ -27,7 +27,7 @@ macro_rules! with_check_options {
             )]
             pub check_timeout: Option<u32>,
             /// The number of failures in a row after which the service is failing.
-            #[schemars(range(min = 1, max = 100))]
+            #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 100)))]
             #[serde(
                 default,
                 deserialize_with = "optional_integer",
@@ -35,7 +35,7 @@ macro_rules! with_check_options {
             )]
             pub check_failures: Option<u32>,
             /// The number of successes in a row after which the service is no longer failing.
-            #[schemars(range(min = 1, max = 100))]
+            #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 100)))]
             #[serde(
                 default,
                 deserialize_with = "optional_integer",
@@ -43,26 +43,26 @@ macro_rules! with_check_options {
             )]
             pub check_successes: Option<u32>,
             /// A text that the answer must contain. At most 1,024 bytes.
-            #[schemars(length(max = 1_024))]
+            #[cfg_attr(feature = "schema", schemars(length(max = 1_024)))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub check_body: Option<String>,
             /// Whether to verify the certificate of an `https://` or `grpcs://` server.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub check_verify: Option<bool>,
             /// The method of an HTTP check. Default: GET.
-            #[schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS")))]
+            #[cfg_attr(feature = "schema", schemars(regex(pattern = in_any_case("GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS"))))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub check_method: Option<String>,
             /// The request headers of an HTTP or gRPC check. `Host` is also the name in the TLS handshake.
-            #[schemars(extend(
+            #[cfg_attr(feature = "schema", schemars(extend(
                 "maxProperties" = 32,
                 "propertyNames" = { "pattern": "^[A-Za-z0-9_-]+$" },
                 "additionalProperties" = { "type": "string", "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*$" },
-            ))]
+            )))]
             #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
             pub check_headers: BTreeMap<String, String>,
             /// The body of the request of an HTTP check. At most 16 KiB.
-            #[schemars(length(max = 16_384))]
+            #[cfg_attr(feature = "schema", schemars(length(max = 16_384)))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub check_request_body: Option<String>,
             /// Whether an HTTP check follows redirects, and passes only with a status from 200 to 299. Default: a redirect passes.
@@ -74,24 +74,25 @@ macro_rules! with_check_options {
 
 with_check_options! {
     /// A service to register. The fields are the keys of `[[service]]` in a host file, with the same meaning and defaults.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[serde(deny_unknown_fields)]
-    #[schemars(extend("anyOf" = kinds_of_checks()))]
+    #[cfg_attr(feature = "schema", schemars(extend("anyOf" = kinds_of_checks())))]
     pub struct ServiceBody {
         /// The name: letters and digits, with `-`, `_` or `.` between them.
-        #[schemars(regex(pattern = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,60}[A-Za-z0-9])?$"))]
+        #[cfg_attr(feature = "schema", schemars(regex(pattern = "^[A-Za-z0-9]([A-Za-z0-9._-]{0,60}[A-Za-z0-9])?$")))]
         pub name: String,
         /// The TCP port. Without it, the service is a worker, and needs a health check that is not a path.
         // In Rust, a worker has the port 0.
-        #[schemars(range(min = 1, max = 65_535))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 65_535)))]
         #[serde(default, deserialize_with = "integer", skip_serializing_if = "is_zero")]
         pub port: u16,
         /// Texts of one line. If DNS can have a tag, the instance is also found as `TAG.NAME.service.hive`.
-        #[schemars(length(max = 32), inner(regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")), extend("uniqueItems" = true))]
+        #[cfg_attr(feature = "schema", schemars(length(max = 32), inner(regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")), extend("uniqueItems" = true)))]
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         pub tags: Vec<String>,
         /// The share of requests relative to the other instances, 1 to 256.
-        #[schemars(range(min = 1, max = 256))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 256)))]
         #[serde(
             default,
             deserialize_with = "optional_integer",
@@ -99,14 +100,14 @@ with_check_options! {
         )]
         pub weight: Option<u16>,
         /// What clients get if the checks of all instances fail: `all` or `empty`.
-        #[schemars(regex(pattern = "^(all|empty)$"))]
+        #[cfg_attr(feature = "schema", schemars(regex(pattern = "^(all|empty)$")))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub when_all_fail: Option<String>,
         /// The health check.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub check: Option<ServiceCheck>,
         /// The service reports itself, at least once in this time in seconds.
-        #[schemars(range(min = 1, max = 86_400))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 86_400)))]
         #[serde(
             default,
             deserialize_with = "optional_integer",
@@ -114,7 +115,7 @@ with_check_options! {
         )]
         pub check_ttl: Option<u32>,
         /// The time between two checks in seconds.
-        #[schemars(range(min = 1, max = 3_600))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 3_600)))]
         #[serde(
             default,
             deserialize_with = "optional_integer",
@@ -122,7 +123,7 @@ with_check_options! {
         )]
         pub check_interval: Option<u32>,
         /// Several checks, instead of `check` or `check_ttl`. Each is a path, a URL, or the longest time between two reports in seconds: `30s`.
-        #[schemars(inner(regex(pattern = listed_check_pattern())))]
+        #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = listed_check_pattern()))))]
         #[serde(
             default,
             deserialize_with = "listed_checks",
@@ -130,7 +131,7 @@ with_check_options! {
         )]
         pub checks: Vec<String>,
         /// An IP address or a host name. Default: the addresses of the host.
-        #[schemars(length(max = 253), regex(pattern = address_pattern()), extend("not" = { "type": "string", "pattern": UNUSABLE_ADDRESS }))]
+        #[cfg_attr(feature = "schema", schemars(length(max = 253), regex(pattern = address_pattern()), extend("not" = { "type": "string", "pattern": UNUSABLE_ADDRESS })))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub address: Option<String>,
         /// Any names and values.
@@ -165,12 +166,13 @@ fn listed_checks<'de, D: serde::Deserializer<'de>>(
 
 with_check_options! {
     /// An instance with an id to register. An option applies to each of its checks that can have it.
-    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+    #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
     #[serde(deny_unknown_fields)]
-    #[schemars(extend("anyOf" = kinds_of_lists()))]
+    #[cfg_attr(feature = "schema", schemars(extend("anyOf" = kinds_of_lists())))]
     pub struct InstanceBody {
         /// The name of the service. In lists and proxies, it has a hyphen for each character that is not a letter or digit.
-        #[schemars(length(min = 1))]
+        #[cfg_attr(feature = "schema", schemars(length(min = 1)))]
         pub name: String,
         /// The TCP port.
         #[serde(default, deserialize_with = "integer")]
@@ -185,33 +187,34 @@ with_check_options! {
         #[serde(default)]
         pub meta: BTreeMap<String, String>,
         /// The share of requests relative to the other instances.
-        #[schemars(range(min = 1, max = 256))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 256)))]
         #[serde(default, deserialize_with = "integer_in::<1, 256, _, _>")]
         pub weight: Option<u16>,
         /// Each is a path, a URL, or the longest time between two reports in seconds: `30s`.
-        #[schemars(inner(regex(pattern = listed_check_pattern())))]
+        #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = listed_check_pattern()))))]
         #[serde(default, deserialize_with = "listed_checks")]
         pub checks: Vec<String>,
         /// The time between two requests to each URL, in seconds. Default: 5.
-        #[schemars(range(min = 1, max = 3_600))]
+        #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 3_600)))]
         #[serde(default, deserialize_with = "integer_in::<1, 3_600, _, _>")]
         pub check_interval: Option<u32>,
         /// Whether it is a worker, which needs a health check, has no port and no address, and is not in DNS.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub worker: bool,
         /// A further check: a program with its arguments. Only root, the daemon's user, and clients that `roles.host.allow_exec` permits may add it.
-        #[schemars(extend("anyOf" = [program(), { "type": "null" }]))]
+        #[cfg_attr(feature = "schema", schemars(extend("anyOf" = [program(), { "type": "null" }])))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub check: Option<Vec<String>>,
         /// What clients get if the checks of all instances fail: `all` or `empty`. Default: `all`.
-        #[schemars(regex(pattern = "^(all|empty)$"))]
+        #[cfg_attr(feature = "schema", schemars(regex(pattern = "^(all|empty)$")))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub when_all_fail: Option<String>,
     }
 }
 
 /// What a health check does.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(untagged)]
 pub enum ServiceCheck {
     /// Connects to this URL: `http://`, `https://`, `grpc://`, `grpcs://` or `tcp://`. A path asks the published address over HTTP.
@@ -221,7 +224,8 @@ pub enum ServiceCheck {
 }
 
 /// The health that a service reports about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ReportBody {
     /// Whether it can serve requests.
@@ -246,20 +250,25 @@ impl From<&Health> for ReportBody {
 }
 
 /// The optional body when a service is drained.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DrainBody {
     /// Why, for other operators. 1 to 64 characters.
-    #[schemars(
-        length(min = 1, max = 64),
-        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 64),
+            regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+        )
     )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
 
 /// Whether a service can serve requests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ReportedStatus {
     /// It can serve requests.
@@ -271,7 +280,8 @@ pub enum ReportedStatus {
 }
 
 /// The services of the node's own host that a request concerned.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HostServicesResult {
     /// The services, with their ports: `web:8080`.
     pub services: Vec<String>,

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 use super::ActionOutcome;
 
 /// The HTTP routes whose server names include a name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProxyRoutes {
     /// The proxy that answers. Missing if the node is not a proxy, or has not configured nginx yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -15,7 +16,8 @@ pub struct ProxyRoutes {
 }
 
 /// The route of one host at one server name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProxyRoute {
     /// The host that publishes the route.
     pub host: String,
@@ -31,7 +33,8 @@ pub struct ProxyRoute {
 }
 
 /// The HTTP routes of the cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HttpRouteList {
     /// Sorted by server name and path. If hosts disagree about a path, it has several.
     pub routes: Vec<ListedRoute>,
@@ -42,7 +45,8 @@ pub struct HttpRouteList {
 }
 
 /// A route that one or more hosts publish at one server name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ListedRoute {
     /// The server name, which can be a wildcard.
     pub server_name: String,
@@ -73,7 +77,8 @@ pub struct ListedRoute {
 }
 
 /// What one proxy does with a route.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RouteOnProxy {
     /// The host of the proxy.
     pub proxy: String,
@@ -95,7 +100,8 @@ pub struct RouteOnProxy {
 }
 
 /// What the proxy of one node does with all routes.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProxyRouteStates {
     /// Why there are none: the node is not a proxy, or nginx lacks the current configuration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -108,7 +114,8 @@ pub struct ProxyRouteStates {
 }
 
 /// An include at a path, or a certificate on which other hosts of a server name rely.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProxyGuard {
     /// The server name.
     pub server_name: String,
@@ -138,7 +145,8 @@ impl ProxyGuard {
 }
 
 /// Ends a protection that no host publishes any more.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseRouteBody {
     /// The server name and path of an include: `example.org/admin/`. For a certificate, only the
@@ -147,7 +155,8 @@ pub struct ReleaseRouteBody {
 }
 
 /// The result of releasing a route.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReleaseRouteResult {
     /// Whether it was released, or the request only checked.
     pub outcome: ActionOutcome,
@@ -158,7 +167,8 @@ pub struct ReleaseRouteResult {
 }
 
 /// What the proxy of one node does with one route.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProxyRouteState {
     /// The server name, which can be a wildcard.
     pub server_name: String,

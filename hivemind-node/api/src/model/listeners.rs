@@ -6,7 +6,8 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 /// The nearest DNS servers and proxies that have answered, up to eight of each.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Listeners {
     /// The own host comes first, and then its site.
     pub hosts: Vec<HostListeners>,
@@ -20,18 +21,8 @@ pub struct Listeners {
 }
 
 /// A proxy that may still send requests to drained instances: its nginx has not loaded a change, or runs without its daemon.
-#[derive(
-    Clone,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    schemars::JsonSchema,
-)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct OutdatedProxy {
     /// The name of the host.
     pub host: String,
@@ -50,7 +41,8 @@ impl OutdatedProxy {
 }
 
 /// The addresses of one host, as it listens on them. An unspecified address stands for all of the host.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HostListeners {
     /// The name of the host.
     pub host: String,

@@ -8,7 +8,8 @@ use super::members::Member;
 use super::problems::MemberProblem;
 
 /// What this node knows about a member or former member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MemberHistory {
     /// The name of the member.
     pub name: String,
@@ -34,7 +35,8 @@ pub struct MemberHistory {
 }
 
 /// An entry in the history of a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HistoryEntry {
     /// When it happened, in milliseconds since 1970: events by the clock of the voters, observations by that of the node. Missing for the
     /// first events of a cluster.
@@ -52,7 +54,8 @@ pub struct HistoryEntry {
 }
 
 /// What happened to a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum HistoryEntryKind {
     /// An event about the member was committed to the event log.

@@ -12,7 +12,8 @@ use super::placement::Placement;
 use super::regions::StateMachineReport;
 
 /// A member of the cluster.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Member {
     /// The member's id, assigned when it joined.
     pub id: String,
@@ -21,7 +22,7 @@ pub struct Member {
     /// The host's public key, in hexadecimal. It stays the same if the host joins again.
     pub public_key: String,
     /// The addresses where it listens for other nodes, best first.
-    #[schemars(with = "Vec<String>")]
+    #[cfg_attr(feature = "schema", schemars(with = "Vec<String>"))]
     pub addresses: Vec<SocketAddr>,
     /// Whether nodes outside its site cannot connect to it. It then cannot vote, and has addresses only if it has a site.
     #[serde(default)]
@@ -63,7 +64,8 @@ pub struct Member {
 }
 
 /// A member's status in the Raft group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum VotingStatus {
     /// Not in the group.
@@ -75,7 +77,8 @@ pub enum VotingStatus {
 }
 
 /// Members, sorted by name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Members {
     /// The members of this page.
     pub members: Vec<Member>,
@@ -89,14 +92,16 @@ pub struct Members {
 }
 
 /// The hosts that the cluster has removed as failed, and that have not returned and were not evicted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FailedHosts {
     /// The hosts, sorted by name.
     pub failed: Vec<FailedHost>,
 }
 
 /// A host that the cluster has removed as failed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FailedHost {
     /// The name of the host.
     pub name: String,
@@ -108,7 +113,8 @@ pub struct FailedHost {
 }
 
 /// Neighborhoods, sorted by number.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Neighborhoods {
     /// The neighborhoods that this node knows: all, or only its own.
     pub neighborhoods: Vec<Neighborhood>,
@@ -119,7 +125,8 @@ pub struct Neighborhoods {
 }
 
 /// A group of members that probe each other.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Neighborhood {
     /// The number of the neighborhood.
     pub id: u32,
@@ -130,7 +137,8 @@ pub struct Neighborhood {
 }
 
 /// The voters of the cluster, and the state of all Raft groups.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Voters {
     /// The voters and learners, sorted by id, and the members whose vote an operator removed, if this node knows them.
     pub voters: Vec<Voter>,
@@ -157,7 +165,8 @@ pub struct Voters {
 }
 
 /// A voter or learner, or a member whose vote an operator removed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Voter {
     /// The member that it is about.
     pub member: MemberRef,
@@ -171,7 +180,8 @@ pub struct Voter {
 }
 
 /// An operator's decision about a member's vote.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum VoterOverride {
     /// The member always votes, even if there are enough voters.

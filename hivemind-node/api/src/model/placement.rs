@@ -9,7 +9,8 @@ use super::member_ref::MemberRef;
 pub(super) const SITE_PATTERN: &str = "^[a-z0-9]([a-z0-9-]{0,26}[a-z0-9])?$";
 
 /// Where the control plane or a region has its voters and its leader.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Placement {
     /// The name of the region. Missing for the control plane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -28,7 +29,8 @@ pub struct Placement {
 }
 
 /// The voters that a Raft group has in one site.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SiteVoters {
     /// The name of the site. Missing for the hosts without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -40,17 +42,19 @@ pub struct SiteVoters {
 }
 
 /// The site for a host, or for the leader of a region.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SiteBody {
     /// The name of the site. Null or missing: any site.
     #[serde(default)]
-    #[schemars(regex(pattern = SITE_PATTERN))]
+    #[cfg_attr(feature = "schema", schemars(regex(pattern = SITE_PATTERN)))]
     pub site: Option<String>,
 }
 
 /// The site for a host, or for the leader of a region, after a change.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SiteResult {
     /// The name of the site. Missing: any site.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::time_text::rfc3339;
 
 /// A lasting problem of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Problem {
     /// What it is about, for alerts: `no_quorum`, `role` and others.
     pub kind: String,
@@ -21,7 +22,8 @@ pub struct Problem {
 }
 
 /// A problem with the member that reports it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct MemberProblem {
     /// The name of the member.
     pub member: String,
@@ -57,7 +59,8 @@ impl MemberProblem {
 }
 
 /// The problems of the cluster, both as the members report them, and by their causes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Problems {
     /// What each member reports, the oldest first, without notices. At most 1,000.
     pub problems: Vec<MemberProblem>,
@@ -113,7 +116,8 @@ impl From<&ProblemList> for Problems {
 }
 
 /// A problem with all that follows from it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProblemCause {
     /// Such as `host/web1/down`. It is the same on each node, and stays if the message changes.
     pub id: String,
@@ -143,7 +147,8 @@ impl ProblemCause {
 }
 
 /// A problem that follows from another one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ProblemEffect {
     /// The id that it keeps if it outlasts its cause.
     pub id: String,

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// Whether only credentials that name a log can read its records.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct LogProtection {
     /// Whether the log is protected.
@@ -11,7 +12,8 @@ pub struct LogProtection {
 }
 
 /// The selected keys for which the client has no grant.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct LeftOut {
     /// Protected paths. They need not have any keys.
     pub protected: Vec<String>,

@@ -12,7 +12,8 @@ const MAX_INTEGER: u64 = (1 << 53) - 1;
 const MAX_SECONDS: u64 = 3_153_600_000;
 
 /// One record. In a table, its subject is the key. It has either `text` or `base64`, unless it is a deletion.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Record {
     /// What the record is about. In a table, the key.
     pub subject: String,
@@ -37,7 +38,8 @@ pub struct Record {
 }
 
 /// A page of the keys of a table, sorted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyPage {
     /// The newest record of each key.
     pub records: Vec<Record>,
@@ -52,7 +54,8 @@ pub struct KeyPage {
 }
 
 /// Keys that were deleted together.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct DeletedKeys {
     /// Their number.
     pub count: u64,
@@ -64,17 +67,19 @@ pub struct DeletedKeys {
 }
 
 /// How many former values of each key a table keeps beyond its limits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct KeptVersions {
     /// Their number.
     #[serde(deserialize_with = "integer")]
-    #[schemars(range(max = 1_000))]
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000)))]
     pub versions: u32,
 }
 
 /// Records that were written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Written {
     /// The revision of the last one. Records that were written together have consecutive revisions.
     pub revision: u64,
@@ -96,7 +101,8 @@ fn is_one(count: &u32) -> bool {
 }
 
 /// A page of a stream, in the order of the revisions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecordPage {
     /// The records on this page, in order.
     pub records: Vec<Record>,
@@ -110,22 +116,27 @@ pub struct RecordPage {
 }
 
 /// Records to write: all of them, or none.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RecordBatch {
     /// The records, at least one.
-    #[schemars(length(min = 1))]
+    #[cfg_attr(feature = "schema", schemars(length(min = 1)))]
     pub records: Vec<NewRecord>,
 }
 
 /// A record to write. Without `text` and `base64`, its content is empty.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct NewRecord {
     /// What the record is about. In a table, the key.
-    #[schemars(
-        length(min = 1, max = 4_096),
-        regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 4_096),
+            regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+        )
     )]
     pub subject: String,
     /// The content as text.
@@ -135,7 +146,7 @@ pub struct NewRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base64: Option<String>,
     /// The revision that the newest record of the subject must have. 0: there must be none.
-    #[schemars(range(max = MAX_INTEGER))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_INTEGER)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<0, MAX_INTEGER, _, _>",
@@ -143,7 +154,7 @@ pub struct NewRecord {
     )]
     pub expected: Option<u64>,
     /// Delete the key after this time in seconds. Only in tables.
-    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_SECONDS)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>",
@@ -156,16 +167,15 @@ pub struct NewRecord {
 }
 
 /// The settings of a stream. Limits that are missing do not apply; a table then has the default ones.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct StreamBody {
     /// Whether the stream is a table: it keeps the newest record of each subject, and the limits apply only to older ones. Cannot be changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub table: bool,
     /// The maximum age of records in seconds. Default for tables: one hour.
-    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_SECONDS)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>",
@@ -173,7 +183,7 @@ pub struct StreamBody {
     )]
     pub keep_s: Option<u64>,
     /// The maximum number of records.
-    #[schemars(range(min = 1, max = MAX_INTEGER))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_INTEGER)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>",
@@ -181,7 +191,7 @@ pub struct StreamBody {
     )]
     pub max_records: Option<u64>,
     /// The maximum size of the records in bytes. Default for tables: 32 MiB.
-    #[schemars(range(min = 1, max = MAX_INTEGER))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_INTEGER)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, MAX_INTEGER, _, _>",
@@ -191,7 +201,8 @@ pub struct StreamBody {
 }
 
 /// A stream: its settings and state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Stream {
     /// The name of the stream.
     pub name: String,
@@ -219,25 +230,30 @@ pub struct Stream {
 }
 
 /// The streams of the cluster, sorted by name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Streams {
     /// All streams, sorted by name.
     pub streams: Vec<Stream>,
 }
 
 /// The settings of a consumer, and where it reads.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ConsumerBody {
     /// The subjects that it reads, such as `eu.>`. Default: all.
-    #[schemars(
-        length(min = 1, max = 4_096),
-        regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 4_096),
+            regex(pattern = r"^[^\s\x00-\x1f\x7f-\x9f]+$")
+        )
     )]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
     /// A record that was not settled after this time in seconds is delivered again. Default: 30.
-    #[schemars(range(min = 1, max = 86_400))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 86_400)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, 86_400, _, _>",
@@ -245,7 +261,7 @@ pub struct ConsumerBody {
     )]
     pub ack_timeout_s: Option<u32>,
     /// After this many attempts, a record moves to the list of failed ones. Default: 0, for no limit.
-    #[schemars(range(max = 1_000_000))]
+    #[cfg_attr(feature = "schema", schemars(range(max = 1_000_000)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<0, 1_000_000, _, _>",
@@ -253,7 +269,7 @@ pub struct ConsumerBody {
     )]
     pub max_attempts: Option<u32>,
     /// The maximum number of records that are delivered but not settled. Default: 1000.
-    #[schemars(range(min = 1, max = 10_000))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 10_000)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<1, 10_000, _, _>",
@@ -262,7 +278,7 @@ pub struct ConsumerBody {
     pub max_pending: Option<u32>,
     /// Where to start or continue: `start`, `new`, after this revision, at an age such as `10min`, or at a time in RFC 3339. Default: an
     /// existing consumer keeps its position, and a new one starts with the oldest record.
-    #[schemars(regex(pattern = crate::START_PATTERN))]
+    #[cfg_attr(feature = "schema", schemars(regex(pattern = crate::START_PATTERN)))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<String>,
     /// Lets `from` skip unfinished or failed records of an existing consumer. Without it, that gets status 409.
@@ -271,7 +287,8 @@ pub struct ConsumerBody {
 }
 
 /// A consumer: its settings and state.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Consumer {
     /// The name of the consumer.
     pub name: String,
@@ -296,14 +313,16 @@ pub struct Consumer {
 }
 
 /// The consumers of a stream, sorted by name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Consumers {
     /// The consumers of the stream, sorted by name.
     pub consumers: Vec<Consumer>,
 }
 
 /// A consumer with the records that it could not process.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ConsumerDetail {
     /// The settings and state of the consumer.
     #[serde(flatten)]
@@ -313,7 +332,8 @@ pub struct ConsumerDetail {
 }
 
 /// A record that could not be processed. The stream may have removed it since.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct FailedRecord {
     /// The revision of the failed record.
     pub revision: u64,
@@ -326,11 +346,12 @@ pub struct FailedRecord {
 }
 
 /// What became of records that a reader got before, and how many it wants now.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct FetchBody {
     /// The revisions of records that are processed.
-    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 1_000), inner(range(max = MAX_INTEGER))))]
     #[serde(
         default,
         deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
@@ -338,7 +359,7 @@ pub struct FetchBody {
     )]
     pub done: Vec<u64>,
     /// The revisions of records that could not be processed. They are delivered again after `retry_after_s`.
-    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 1_000), inner(range(max = MAX_INTEGER))))]
     #[serde(
         default,
         deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
@@ -346,7 +367,7 @@ pub struct FetchBody {
     )]
     pub failed: Vec<u64>,
     /// The revisions of records that the reader did not start to process. They are delivered again, and this does not count as an attempt.
-    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 1_000), inner(range(max = MAX_INTEGER))))]
     #[serde(
         default,
         deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>",
@@ -354,7 +375,7 @@ pub struct FetchBody {
     )]
     pub returned: Vec<u64>,
     /// The delay for failed records in seconds. Default: 0.
-    #[schemars(range(max = 3_600))]
+    #[cfg_attr(feature = "schema", schemars(range(max = 3_600)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<0, 3_600, _, _>",
@@ -362,7 +383,7 @@ pub struct FetchBody {
     )]
     pub retry_after_s: Option<u32>,
     /// The maximum number of new records. 0 only settles the others. Default: 1.
-    #[schemars(range(max = 256))]
+    #[cfg_attr(feature = "schema", schemars(range(max = 256)))]
     #[serde(
         default,
         deserialize_with = "integer_in::<0, 256, _, _>",
@@ -371,31 +392,33 @@ pub struct FetchBody {
     pub max: Option<u16>,
     /// Any text that differs between the readers of a consumer, and is the same in all requests of one reader. Without it, readers with the same
     /// credential can settle each other's records.
-    #[schemars(length(max = 40))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 40)))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reader: Option<String>,
 }
 
 /// Records on which a reader still works. Their timeout starts again.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct ExtendBody {
     /// Their revisions. A record is ignored if the reader no longer holds it.
-    #[schemars(length(max = 1_000), inner(range(max = MAX_INTEGER)))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 1_000), inner(range(max = MAX_INTEGER))))]
     #[serde(deserialize_with = "integers_in::<0, MAX_INTEGER, _, _>")]
     pub revisions: Vec<u64>,
     /// The text with which the reader has fetched them.
-    #[schemars(length(max = 40))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 40)))]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reader: Option<String>,
 }
 
 /// Failed records of a consumer that get new attempts.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct RetriedRecords {
     /// Their revisions. In a request, none stands for all failed records.
-    #[schemars(inner(range(max = MAX_INTEGER)))]
+    #[cfg_attr(feature = "schema", schemars(inner(range(max = MAX_INTEGER))))]
     #[serde(deserialize_with = "many_integers_in::<0, MAX_INTEGER, _, _>")]
     pub revisions: Vec<u64>,
 }
@@ -410,7 +433,8 @@ impl RetriedRecords {
 }
 
 /// Records for a reader of a consumer. It must settle each of them.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Fetched {
     /// The records, in the order of their revisions.
     pub records: Vec<DeliveredRecord>,
@@ -420,7 +444,8 @@ pub struct Fetched {
 }
 
 /// A record for a reader of a consumer.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct DeliveredRecord {
     /// The record as it was written.
     #[serde(flatten)]
@@ -430,7 +455,8 @@ pub struct DeliveredRecord {
 }
 
 /// A page of what is directly in a folder of a table.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyNames {
     /// Whole keys, and folders with their final slash. Sorted.
     pub names: Vec<String>,

@@ -7,7 +7,8 @@ use super::member_ref::MemberRef;
 use super::region_copies::RegionPlan;
 
 /// What a voter would keep if it continued the cluster alone.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecoveryPlan {
     /// The last event that the voter knows. Later ones are lost.
     pub position: String,
@@ -23,7 +24,8 @@ pub struct RecoveryPlan {
 }
 
 /// The body of a request to recover the cluster, with all its options.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RecoveryBody {
     /// The statement of the plan. Members follow without further action if it is signed with the recovery key.
@@ -34,16 +36,18 @@ pub struct RecoveryBody {
 }
 
 /// The body of a request to replace the recovery key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RecoveryKeyBody {
     /// The public half of the new key, an Ed25519 key in hexadecimal. Keep the private half on no host of the cluster.
-    #[schemars(regex(pattern = "^[0-9a-f]{64}$"))]
+    #[cfg_attr(feature = "schema", schemars(regex(pattern = "^[0-9a-f]{64}$")))]
     pub public_key: String,
 }
 
 /// The result of replacing the recovery key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecoveryKeyResult {
     /// Whether the key was replaced or the request only checked.
     pub outcome: ActionOutcome,
@@ -52,7 +56,8 @@ pub struct RecoveryKeyResult {
 }
 
 /// The result of a recovery.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RecoveryResult {
     /// The number of the new generation.
     pub generation: u32,

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// A copy of a region on one host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionCopy {
     /// Selects the copy on its host.
     pub id: String,
@@ -22,7 +23,8 @@ pub struct RegionCopy {
 }
 
 /// The copies of regions in the cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionCopies {
     /// The copies, sorted by region. Of each region, the newest comes first.
     pub copies: Vec<RegionCopyReport>,
@@ -31,7 +33,8 @@ pub struct RegionCopies {
 }
 
 /// A copy of a region on one host, and whether it can be trusted.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionCopyReport {
     /// Where the copy is, and how new.
     #[serde(flatten)]
@@ -45,7 +48,8 @@ pub struct RegionCopyReport {
 }
 
 /// What the purge of a key has removed, and which copies it leaves alone.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PurgedKey {
     /// The number of values that have left the history.
     pub count: u64,
@@ -58,7 +62,8 @@ pub struct PurgedKey {
 }
 
 /// The body of a request to recover a region.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RegionRecoveryBody {
     /// The id of the copy on this node to continue with, even if another one is newer. Default: the newest, if no other host has a newer one.
@@ -67,7 +72,8 @@ pub struct RegionRecoveryBody {
 }
 
 /// What becomes of a region when the cluster is recovered.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionPlan {
     /// The name of the region. Missing if its hosts do not tell it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

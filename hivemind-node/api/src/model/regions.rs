@@ -8,7 +8,8 @@ use super::member_ref::{MemberRef, MemberState};
 use super::placement::Placement;
 
 /// The regions and the state machines of the cluster, with their state.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Regions {
     /// The regions, sorted by name. Each has keys and streams.
     pub regions: Vec<Region>,
@@ -18,7 +19,8 @@ pub struct Regions {
 }
 
 /// A group of hosts that keep keys and streams of their own.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Region {
     /// The name of the region.
     pub name: String,
@@ -34,7 +36,8 @@ pub struct Region {
 }
 
 /// A region, with the transfers and repairs that are going on, and the sites of its voters.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionDetail {
     /// The region as in the list of all.
     #[serde(flatten)]
@@ -54,7 +57,8 @@ pub struct RegionDetail {
 }
 
 /// A host that takes part in a region.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegionHost {
     /// The member that it is about.
     pub member: MemberRef,
@@ -65,21 +69,23 @@ pub struct RegionHost {
 }
 
 /// The new size of a region or state machine.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RegionSize {
     /// The number of voters that it should have.
-    #[schemars(extend("enum" = [1, 3, 5, 7]))]
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = [1, 3, 5, 7])))]
     pub voters: u8,
 }
 
 /// The settings of a new region or state machine.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RegionBody {
     /// The number of voters that it should have. Default: 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("enum" = [1, 3, 5, 7, null]))]
+    #[cfg_attr(feature = "schema", schemars(extend("enum" = [1, 3, 5, 7, null])))]
     pub voters: Option<u8>,
     /// Keep the state machine of a program with this name, instead of records.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -87,7 +93,8 @@ pub struct RegionBody {
 }
 
 /// A Raft group that keeps the state machine of a program, instead of records.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct StateMachineReport {
     /// Its name. The other parts of a report have it in `region`.
     pub name: String,

@@ -8,10 +8,14 @@ use serde_json::{Map, Value};
 use super::integer::optional_integer;
 
 /// The configuration of an application.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Application {
     /// The last part of its URL.
-    #[schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))
+    )]
     pub name: String,
     /// Any JSON value.
     pub config: Value,
@@ -24,13 +28,17 @@ pub struct Application {
 }
 
 /// A host of a service, or another instance of it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegisteredHost {
     /// The last part of its URL.
-    #[schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))
+    )]
     pub name: String,
     /// Where clients reach it: URLs or addresses by any names, such as `http`.
-    #[schemars(schema_with = "endpoints_schema")]
+    #[cfg_attr(feature = "schema", schemars(schema_with = "endpoints_schema"))]
     pub endpoints: BTreeMap<String, String>,
     /// Whether the host is deleted when the member through which it was registered leaves the cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -47,6 +55,7 @@ pub struct RegisteredHost {
 }
 
 /// Each endpoint is a URL, or an address with a port.
+#[cfg(feature = "schema")]
 fn endpoints_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     let port = ":([0-9]{1,4}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])";
     let name = r"[^\s\x00-\x1f\x7f-\x9f@:/?#\[]+";
@@ -60,14 +69,16 @@ fn endpoints_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 }
 
 /// A registered service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RegisteredService {
     /// The names of its hosts.
     pub hosts: Vec<String>,
 }
 
 /// A web-hook of an application or service.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct WebHook {
     /// The name of the receiver. Each notification repeats it.
     pub name: String,
@@ -86,11 +97,15 @@ pub struct WebHook {
 }
 
 /// A request to lead a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct LeaseBody {
     /// The name of the host.
-    #[schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(regex(pattern = "^[A-Za-z0-9_-][A-Za-z0-9._-]{0,127}$"))
+    )]
     pub name: String,
     /// To renew a lease: its token.
     #[serde(
@@ -98,12 +113,16 @@ pub struct LeaseBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "optional_integer"
     )]
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_u64))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(range(min = 1, max = 9_007_199_254_740_991_u64))
+    )]
     pub token: Option<u64>,
 }
 
 /// The lease of the host that leads a service.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Lease {
     /// The name of the host.
     pub name: String,

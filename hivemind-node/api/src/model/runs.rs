@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 /// Selects hosts. A host must match one entry of each list that is not empty, and must have all labels. Without conditions, all hosts match.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct SelectorBody {
     /// Names of hosts. `*` stands for any text, and `?` for one character.
@@ -19,7 +20,8 @@ pub struct SelectorBody {
 }
 
 /// The hosts that match, and what else the sender of a run signs.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SelectedTargets {
     /// The id of the cluster.
     pub cluster: String,
@@ -30,14 +32,16 @@ pub struct SelectedTargets {
 }
 
 /// Admitted hosts, sorted by name.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PossibleTargets {
     /// The hosts. To get further ones, pass the last name as `after`, until there are none.
     pub hosts: Vec<PossibleTarget>,
 }
 
 /// What a host last said about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct PossibleTarget {
     /// The name under which it was admitted.
     pub name: String,
@@ -63,7 +67,8 @@ pub struct PossibleTarget {
 }
 
 /// A method of a host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct HostMethod {
     /// The name that a run gives as its method.
     pub name: String,
@@ -74,7 +79,8 @@ pub struct HostMethod {
 }
 
 /// A signed run. The tool `hivemind` and the Rust library create it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RunBody {
     /// The command, its options and the signature, in Base64.
@@ -84,14 +90,16 @@ pub struct RunBody {
 }
 
 /// A run as its sender has signed it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SignedRequest {
     /// The command, its options and the signature, in Base64.
     pub signed: String,
 }
 
 /// How to cancel a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct CancelBody {
     /// Whether targets that are not reachable count as interrupted, although their command may go on.
@@ -99,14 +107,16 @@ pub struct CancelBody {
 }
 
 /// A run that was sent or cancelled.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RunRef {
     /// Its id, such as `1.4711`.
     pub id: String,
 }
 
 /// A run, without its single targets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Run {
     /// Its id, such as `1.4711`.
     pub id: String,
@@ -167,7 +177,8 @@ pub struct Run {
 }
 
 /// Runs, the newest first.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Runs {
     /// The runs of this page.
     pub runs: Vec<Run>,
@@ -187,7 +198,8 @@ impl RunTarget {
 }
 
 /// A run with its targets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RunDetail {
     /// The command and the counts of its targets.
     pub run: Run,
@@ -209,7 +221,8 @@ pub struct RunDetail {
 }
 
 /// The turn of a host in a rollout that a later one has replaced.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ReplacedTurn {
     /// The id of the earlier rollout.
     pub run: String,
@@ -234,7 +247,8 @@ impl From<Run> for RunDetail {
 }
 
 /// The state of a target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum RunTargetState {
     /// The command has not started, and cannot start before the host has taken it.
@@ -256,7 +270,8 @@ pub enum RunTargetState {
 }
 
 /// One target of a run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RunTarget {
     /// The name of the host.
     pub host: String,
@@ -281,7 +296,8 @@ pub struct RunTarget {
 }
 
 /// Describes the output of a command, which stays on its host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RunOutputSummary {
     /// The length of the output.
     pub bytes: u64,
@@ -292,7 +308,8 @@ pub struct RunOutputSummary {
 }
 
 /// A part of the output of a command.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RunOutput {
     /// At most 256 KiB, in Base64.
     pub base64: String,
@@ -301,7 +318,8 @@ pub struct RunOutput {
 }
 
 /// The file of a run, as it was signed.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SentFile {
     /// Its name, without a folder.
     pub name: String,
@@ -312,14 +330,16 @@ pub struct SentFile {
 }
 
 /// A part of the file of a run.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SentFilePart {
     /// At most 256 KiB, in Base64. Empty at the end of the file.
     pub base64: String,
 }
 
 /// A piece of the file for a run. It counts only if it continues what the voters have, so a repetition has no effect.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct UploadPiece {
     /// The size of the whole file in bytes, at most 256 MiB.
@@ -331,7 +351,8 @@ pub struct UploadPiece {
 }
 
 /// How far an upload has got.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct UploadProgress {
     /// The offset for the next piece. 0 after a request to discard the upload.
     pub received: u64,

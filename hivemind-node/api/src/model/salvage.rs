@@ -5,7 +5,8 @@ use hivemind_records::{Revision, RevisionSet};
 use serde::{Deserialize, Serialize};
 
 /// The records of a region that no voter can read.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Losses {
     /// The id of the cluster. Only its own backups have the records.
     pub cluster_id: String,
@@ -14,7 +15,8 @@ pub struct Losses {
 }
 
 /// The lost records of one stream.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct StreamLoss {
     /// The name of the stream.
     pub stream: String,
@@ -49,7 +51,8 @@ impl StreamLoss {
 }
 
 /// Revisions that follow each other.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct RevisionRange {
     /// The lowest revision in the range.
@@ -59,7 +62,8 @@ pub struct RevisionRange {
 }
 
 /// Records from a backup.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct SalvageBody {
     /// The records with their attributes, in hivemind's binary encoding and then in Base64. Those that are not lost are ignored.
@@ -67,7 +71,8 @@ pub struct SalvageBody {
 }
 
 /// The lost records without which a stream continues.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct GiveUpBody {
     /// The revisions, exactly as the list of losses has them. So a loss that the client has not seen is never given up.
@@ -75,7 +80,8 @@ pub struct GiveUpBody {
 }
 
 /// The result of a salvage.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Salvaged {
     /// The number of records that were restored, or given up.
     pub count: u64,

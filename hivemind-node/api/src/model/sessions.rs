@@ -7,16 +7,17 @@ use super::protection::LeftOut;
 use super::records::Record;
 
 /// The settings of a session.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub struct SessionBody {
     /// A description for people.
-    #[schemars(length(max = 256))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 256)))]
     pub name: String,
     /// It ends when this host fails or leaves.
     pub host: Option<String>,
     /// For this time after its end, no session can acquire the keys that it has held. In milliseconds.
-    #[schemars(range(max = 60_000))]
+    #[cfg_attr(feature = "schema", schemars(range(max = 60_000)))]
     #[serde(deserialize_with = "integer")]
     pub lock_delay_ms: u64,
     /// Whether its end deletes these keys. Otherwise they are only released.
@@ -24,7 +25,8 @@ pub struct SessionBody {
 }
 
 /// A lease that can hold keys.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SessionInfo {
     /// Its id, which is a UUID.
     pub id: String,
@@ -37,7 +39,8 @@ pub struct SessionInfo {
 }
 
 /// A page of sessions, sorted by id.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct SessionList {
     /// The sessions of this page.
     pub sessions: Vec<SessionInfo>,
@@ -47,16 +50,18 @@ pub struct SessionList {
 }
 
 /// Steps on the keys of one table. Each sees the earlier ones. If one fails, nothing is written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TransactionBody {
     /// The steps, in their order.
-    #[schemars(length(max = 128))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 128)))]
     pub steps: Vec<StepBody>,
 }
 
 /// One step. It fails if it has a field that its action does not use.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct StepBody {
     /// `get`, `list`, `check`, `check_lock`, `set`, `acquire`, `release`, `delete` or `delete_all`.
@@ -66,11 +71,11 @@ pub struct StepBody {
     /// What `set`, `acquire` and `release` write. They need it.
     pub value: Option<Content>,
     /// A number that is written with the value, and that only programs interpret. Default: 0.
-    #[schemars(range(max = u64::MAX))]
+    #[cfg_attr(feature = "schema", schemars(range(max = u64::MAX)))]
     #[serde(default, deserialize_with = "optional_integer")]
     pub flags: Option<u64>,
     /// For `check`, `set` and `delete`: the revision that the key must have. 0: it must not exist. For `check_lock`: the token.
-    #[schemars(range(max = u64::MAX))]
+    #[cfg_attr(feature = "schema", schemars(range(max = u64::MAX)))]
     #[serde(default, deserialize_with = "optional_integer")]
     pub revision: Option<u64>,
     /// The session that acquires or releases the key. Instead of `revision`: the one that must hold it.
@@ -78,7 +83,8 @@ pub struct StepBody {
 }
 
 /// The new value of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(
     untagged,
     deny_unknown_fields,
@@ -95,7 +101,8 @@ pub enum Content {
 }
 
 /// Keys with their attributes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyEntries {
     /// The keys. A transaction returns those of all steps but deletions, and values only for `get` and `list`.
     pub records: Vec<KeyEntry>,
@@ -110,7 +117,8 @@ pub struct KeyEntries {
 }
 
 /// A key with its attributes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyEntry {
     /// Its newest record.
     #[serde(flatten)]
@@ -121,7 +129,8 @@ pub struct KeyEntry {
 }
 
 /// The attributes of a key.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct KeyAttributes {
     /// The revision of its first record.
     pub created: u64,

@@ -9,7 +9,8 @@ use super::members::VotingStatus;
 use super::problems::Problem;
 
 /// The status of this node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Status {
     /// The version of hivemind.
     pub version: String,
@@ -80,7 +81,8 @@ pub struct Status {
 }
 
 /// A copy of a table.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TableCopy {
     /// The region.
     pub region: String,
@@ -96,7 +98,8 @@ pub struct TableCopy {
 }
 
 /// The validity of a node's certificate. The node renews it after half of its lifetime.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Certificate {
     /// When it expires, in milliseconds since 1970. Other nodes accept it for 90 more days.
     pub expires_ms: u64,
@@ -107,9 +110,8 @@ pub struct Certificate {
 }
 
 /// Problems that make a node's data incomplete or old. All are false in normal operation.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Condition {
     /// The voters have no quorum: no node can join or leave. Everything else works.
     pub degraded: bool,
@@ -120,7 +122,8 @@ pub struct Condition {
 }
 
 /// A phase in the life cycle of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
     /// The node writes its new start to disk before it contacts others.
@@ -138,7 +141,8 @@ pub enum Phase {
 }
 
 /// The status of a role.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Role {
     /// The role's name.
     pub name: String,
@@ -159,7 +163,8 @@ pub struct Role {
 }
 
 /// The answer of a node that is ready.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Readiness {
     /// The node's phase, which is always [`Phase::Member`].
     pub phase: Phase,

@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 /// A page of the timeline.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Timeline {
     /// The entries, the newest first.
     pub entries: Vec<TimelineEntry>,
@@ -17,7 +18,8 @@ pub struct Timeline {
 }
 
 /// Numbers of events in consecutive intervals.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Histogram {
     /// The start of the first interval, in milliseconds since 1970.
     pub start_ms: u64,
@@ -31,7 +33,8 @@ pub struct Histogram {
 }
 
 /// Something that has happened in the cluster.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TimelineEntry {
     /// Identifies the entry. Later entries have ids that sort after it.
     pub id: String,

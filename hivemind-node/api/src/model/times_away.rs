@@ -12,27 +12,30 @@ use super::placement::SITE_PATTERN;
 const MAX_SECONDS: u64 = 3_650 * 86_400;
 
 /// The allowed time away of a ship.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TimeAway {
     /// The name of the ship.
-    #[schemars(regex(pattern = SITE_PATTERN))]
+    #[cfg_attr(feature = "schema", schemars(regex(pattern = SITE_PATTERN)))]
     pub site: String,
     /// The time in seconds. 0 removes it.
     #[serde(deserialize_with = "integer")]
-    #[schemars(range(max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_SECONDS)))]
     pub away_s: u64,
 }
 
 /// The ships with an allowed time away.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct TimeAwayList {
     /// The times in seconds, by the names of the ships.
     pub away_s: BTreeMap<String, u64>,
 }
 
 /// The result of setting a time away.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ChangedTimeAway {
     /// Whether the ship had another time before.
     pub changed: bool,

@@ -12,7 +12,8 @@ use super::integer::integer_in;
 const MAX_MS: u64 = 86_400_000;
 
 /// The times of the cluster, in milliseconds since a host has fallen silent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ClusterTiming {
     /// After about this time, the host is down, and leaves all answers.
     pub down_after_ms: u64,
@@ -37,9 +38,8 @@ fn milliseconds(time: Duration) -> u64 {
 }
 
 /// New times of the cluster, in milliseconds. A missing one stays as it is.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TimingBody {
     /// The time until a silent host is down: from 1.5 s to 5 min.
@@ -48,7 +48,7 @@ pub struct TimingBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<0, MAX_MS, _, _>"
     )]
-    #[schemars(range(max = MAX_MS))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_MS)))]
     pub down_after_ms: Option<u64>,
     /// The time until its sessions and bound entries end: more than `down_after_ms`.
     #[serde(
@@ -56,7 +56,7 @@ pub struct TimingBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<0, MAX_MS, _, _>"
     )]
-    #[schemars(range(max = MAX_MS))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_MS)))]
     pub release_after_ms: Option<u64>,
     /// The time until its votes move: at least `release_after_ms`.
     #[serde(
@@ -64,7 +64,7 @@ pub struct TimingBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<0, MAX_MS, _, _>"
     )]
-    #[schemars(range(max = MAX_MS))]
+    #[cfg_attr(feature = "schema", schemars(range(max = MAX_MS)))]
     pub replace_after_ms: Option<u64>,
 }
 
@@ -96,7 +96,8 @@ impl TimingBody {
 }
 
 /// The result of setting the times.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct ChangedTiming {
     /// The times from now on.
     #[serde(flatten)]

@@ -12,14 +12,16 @@ use super::placement::SITE_PATTERN;
 const MAX_SECONDS: u64 = MAX_FORGET_AFTER.as_secs();
 
 /// The join tokens, without their secrets.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Tokens {
     /// All tokens, sorted by id. Expired and used tokens are listed until the cluster deletes them.
     pub tokens: Vec<Token>,
 }
 
 /// A join token, without its secret.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct Token {
     /// The id of the token: 64 hexadecimal digits.
     pub id: String,
@@ -52,7 +54,8 @@ pub struct Token {
 }
 
 /// The section kinds that a role may publish and subscribe to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RoleSectionKinds {
     /// The name of the role.
     pub role: String,
@@ -65,7 +68,8 @@ pub struct RoleSectionKinds {
 }
 
 /// The hosts that were admitted, sorted by name.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AdmittedHosts {
     /// The hosts of this page. Those that are not members can join at any time.
     pub hosts: Vec<AdmittedHost>,
@@ -77,7 +81,8 @@ pub struct AdmittedHosts {
 }
 
 /// A host that was admitted with a join token.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct AdmittedHost {
     /// The name that is reserved for it.
     pub name: String,
@@ -109,40 +114,50 @@ pub struct AdmittedHost {
 }
 
 /// The properties of a new join token.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct TokenBody {
     /// A description: 1 to 64 characters, no control characters.
-    #[schemars(
-        length(min = 1, max = 64),
-        regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+    #[cfg_attr(
+        feature = "schema",
+        schemars(
+            length(min = 1, max = 64),
+            regex(pattern = r"^[^\u0000-\u001f\u007f-\u009f]+$")
+        )
     )]
     pub label: String,
     /// The roles that admitted nodes may have: at most 16, without duplicates.
     #[serde(default)]
-    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")), extend("uniqueItems" = true))]
+    #[cfg_attr(feature = "schema", schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")), extend("uniqueItems" = true)))]
     pub roles: Vec<String>,
     /// The section kinds that custom roles may publish. Default: all kinds. The built-in roles have fixed kinds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))
+    )]
     pub publishes: Option<Vec<String>>,
     /// The section kinds that custom roles may subscribe to. Default: all kinds. The built-in roles have fixed kinds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))]
+    #[cfg_attr(
+        feature = "schema",
+        schemars(length(max = 16), inner(regex(pattern = "^[a-z0-9_-]{1,32}$")))
+    )]
     pub subscribes: Option<Vec<String>>,
     /// Whether admitted nodes may become voters. They may then also do everything with records.
     #[serde(default)]
     pub voter: bool,
     /// What admitted nodes may do with records, such as `write global/orders`. Default: `read */*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(inner(regex(pattern = GRANT_PATTERN)))]
+    #[cfg_attr(feature = "schema", schemars(inner(regex(pattern = GRANT_PATTERN))))]
     pub grants: Option<Vec<String>>,
     /// How long the token is valid, in seconds; at most 366 days.
-    #[schemars(range(min = 1, max = 31_622_400))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 31_622_400)))]
     #[serde(deserialize_with = "integer")]
     pub ttl_s: u64,
     /// How many nodes it can admit; at least 1. An ephemeral token admits this many at a time.
-    #[schemars(range(min = 1, max = 4_294_967_295_u32))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = 4_294_967_295_u32)))]
     #[serde(deserialize_with = "integer")]
     pub uses: u32,
     /// Whether its hosts leave when they shut down, and are forgotten if they stay down. Not with `voter` or the role of a region.
@@ -154,16 +169,17 @@ pub struct TokenBody {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "integer_in::<1, MAX_SECONDS, _, _>"
     )]
-    #[schemars(range(min = 1, max = MAX_SECONDS))]
+    #[cfg_attr(feature = "schema", schemars(range(min = 1, max = MAX_SECONDS)))]
     pub forget_after_s: Option<u64>,
     /// The site of all hosts that it admits. Default: their settings decide.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(regex(pattern = SITE_PATTERN))]
+    #[cfg_attr(feature = "schema", schemars(regex(pattern = SITE_PATTERN)))]
     pub site: Option<String>,
 }
 
 /// A new join token with its secret. `Debug` hides the secret.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct NewToken {
     /// The id of the token.
     pub id: String,
@@ -182,9 +198,8 @@ impl Right {
 }
 
 /// What a credential allows. Each right includes the previous ones.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
-)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Right {
     /// Read the state of the cluster.
@@ -196,7 +211,8 @@ pub enum Right {
 }
 
 /// The result of a dry run that would create something.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub struct DryRunResult {
     /// Always [`ActionOutcome::DryRun`].
@@ -206,7 +222,8 @@ pub struct DryRunResult {
 }
 
 /// The result of revoking a token or credential.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
 pub struct RevokeResult {
     /// The id of the token or credential.
     pub id: String,

@@ -12,6 +12,7 @@ mod ipv4_fallback;
 mod ipv6_table;
 mod listener;
 mod local_address;
+#[cfg(feature = "connector")]
 mod socket_diag;
 mod source_network;
 #[cfg(feature = "http")]
@@ -27,5 +28,6 @@ pub use listener::{accepts_remote_clients, listen, listen_early};
 pub use local_address::{
     canonical, host_name, is_local_address, is_local_in_scope, is_private, source_address,
 };
+#[cfg(feature = "connector")]
 pub use socket_diag::{SocketDiag, TcpSocket, tcp_sockets};
 pub use source_network::source_network;

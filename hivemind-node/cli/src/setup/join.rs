@@ -94,6 +94,13 @@ pub(crate) async fn join(
         answer = ask_for_admission(&new_node, &contacts.token, printer).await?;
     }
     answer.map_err(|error| match &args.token_file {
+        _ if contacts.token.is_bootstrap() && !matches!(error, EnrollError::Refused(_)) => {
+            CliError::Refused(format!(
+                "{}. If the cluster of this bootstrap token does not exist yet, put the token into \
+                 /etc/hivemind/join-token, and start the daemon instead",
+                Printable(&error)
+            ))
+        }
         Some(file) if needs_other_token(&error) => {
             CliError::Refused(format!("{}: {}", file.display(), Printable(&error)))
         }
@@ -106,7 +113,11 @@ pub(crate) async fn join(
         ..
     } = new_node.settings();
     // Neither the token nor the response says whether the token is one for voters.
-    printer.note(&if *voter || *behind_nat || contacts.token.is_ephemeral() {
+    printer.note(&if *voter
+        || *behind_nat
+        || contacts.token.is_ephemeral()
+        || contacts.token.is_bootstrap()
+    {
         format!("the cluster admitted {name}; it becomes a member when the daemon starts")
     } else {
         format!(

@@ -119,6 +119,9 @@ impl LockRequest {
     /// with the fencing token. If it loses the lock, it drops that future, and waits again. When
     /// `work` ends, it releases the lock, and returns the result.
     ///
+    /// `work` cannot borrow a variable mutably, because its future could then not move to another
+    /// thread. Share such state through a mutex or an atomic.
+    ///
     /// ```no_run
     /// # use hivemind_client::{ClientError, RegionClient};
     /// # async fn example(region: RegionClient) -> Result<(), ClientError> {

@@ -1,5 +1,6 @@
 //! Exchanges requests and responses with one node, and receives its event streams.
 
+use std::io;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -8,10 +9,10 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, header};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use parking_lot::Mutex;
-use thiserror::Error;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::server_address::{ConnectError, ServerAddress};
+use super::server::ExchangeError;
+use super::server_address::ServerAddress;
 use crate::request::ApiRequest;
 
 /// The maximum size of a usual response, and of an event: enough for a page of 1,000 configs.
@@ -32,26 +33,6 @@ pub struct Limits {
     pub bytes: usize,
     /// The connection stays open afterwards if fewer than this many are idle.
     pub idle_connections: usize,
-}
-
-/// Why a request got no response.
-#[derive(Debug, Error)]
-pub enum ExchangeError {
-    /// The path is not valid in a URL. Nothing was sent.
-    #[error(transparent)]
-    Invalid(http::Error),
-    /// The connection failed. Nothing was sent.
-    #[error(transparent)]
-    Connect(ConnectError),
-    /// Connecting took longer than this time. Nothing was sent.
-    #[error("no connection within {0:?}")]
-    ConnectTimeout(Duration),
-    /// The new connection ended before the request was sent.
-    #[error(transparent)]
-    Closed(hyper::Error),
-    /// The node may have got the request.
-    #[error("{0}")]
-    NoResponse(String),
 }
 
 /// One node, and open connections to it.
@@ -127,7 +108,9 @@ impl Endpoint {
                     // The node may have closed the open connection, even in this moment. Reads can
                     // be retried.
                     unsent if !is_new && (unsent.is_some() || request.method == Method::GET) => {}
-                    Some(_) => return Err(ExchangeError::Closed(error.into_error())),
+                    Some(_) => {
+                        return Err(ExchangeError::Closed(io::Error::other(error.into_error())));
+                    }
                     None => return Err(ExchangeError::NoResponse(error.into_error().to_string())),
                 },
             }
@@ -218,7 +201,7 @@ impl Endpoint {
             .map_err(ExchangeError::Connect)?;
         let (sender, _) = start_http(stream, None)
             .await
-            .map_err(ExchangeError::Closed)?;
+            .map_err(|error| ExchangeError::Closed(io::Error::other(error)))?;
         Ok(sender)
     }
 }

@@ -11,21 +11,13 @@ use http::{HeaderMap, Method, StatusCode};
 use serde::de::DeserializeOwned;
 use tokio::time::{sleep, timeout};
 
-use super::endpoint::{ExchangeError, Limits, MAX_RESPONSE_BYTES};
 use super::http_client::{HttpClient, parse};
-use super::node_client::{ApiResponse, SendError, attempt};
 use super::restart_wait::{RestartWait, is_not_ready};
-use super::server_address::{ConnectError, ServerAddress};
+use super::server::{ApiResponse, ConnectError, ExchangeError, SendError};
 use crate::request::ApiRequest;
 use crate::retry_policy::Attempts;
-use crate::{ClientError, WRITE_REPETITION, routes};
+use crate::{ClientError, WRITE_REPETITION};
 
-const LIMITS: Limits = Limits {
-    connect: Duration::from_secs(5),
-    response: Duration::from_secs(15),
-    bytes: MAX_RESPONSE_BYTES,
-    idle_connections: 64,
-};
 /// The time between two checks of a node whose response is missing, and the time that it has for
 /// each.
 const PROBE_TIME: Duration = Duration::from_secs(3);
@@ -87,7 +79,7 @@ impl HttpClient {
             || self
                 .servers
                 .iter()
-                .all(|server| is_remote(server.address.host()))
+                .all(|server| server.host().is_some_and(is_remote))
     }
 
     /// Sends a request to the first node that responds. Also returns the number of that node.
@@ -170,7 +162,7 @@ impl HttpClient {
     ) -> Result<ApiResponse, ClientError> {
         let server = &self.servers[number];
         let lost = |reason| self.lost(number, request, reason);
-        let result = attempt(server, request, self.authorization.as_ref(), LIMITS).await;
+        let result = server.attempt(request, self.authorization.as_ref()).await;
         if matches!(result, Ok(_) | Err(SendError::Problem(_))) {
             self.has_answered.store(true, Ordering::Relaxed);
         }
@@ -178,11 +170,11 @@ impl HttpClient {
             SendError::Exchange(ExchangeError::NoResponse(reason))
             | SendError::Unreadable { reason, .. } => lost(reason),
             SendError::Exchange(unsent) if self.is_socket_denied(&unsent) => {
-                let detail = format!("{}: {SOCKET_DENIED}", server.address);
+                let detail = format!("{server}: {SOCKET_DENIED}");
                 ClientError::rejected(ApiErrorKind::Forbidden, detail)
             }
             SendError::Exchange(unsent) => ClientError::Unreachable {
-                node: server.address.to_string(),
+                node: server.to_string(),
                 reason: unsent.to_string(),
             },
             SendError::Foreign(status) if status.is_server_error() => {
@@ -212,7 +204,7 @@ impl HttpClient {
             return false;
         };
         error.kind() == ErrorKind::PermissionDenied
-            && matches!(&*self.servers, [only] if matches!(only.address, ServerAddress::Socket(_)))
+            && matches!(&*self.servers, [only] if only.host().is_none())
             && !self.has_answered()
     }
 
@@ -220,7 +212,7 @@ impl HttpClient {
     fn lost(&self, number: usize, request: &ApiRequest, reason: String) -> ClientError {
         match request.method {
             Method::GET => ClientError::Unreachable {
-                node: self.servers[number].address.to_string(),
+                node: self.servers[number].to_string(),
                 reason,
             },
             _ => ClientError::OutcomeUnknown,
@@ -245,21 +237,9 @@ impl HttpClient {
 
     /// A refusal is a response, but the error of a proxy is not.
     async fn responds(&self, number: usize) -> bool {
-        let exchange = async {
-            // Later requests use the connection, and it is checked only when it is opened for a
-            // credential.
-            let response = self.servers[number]
-                .send(&routes::health().get(), self.authorization.as_ref(), LIMITS)
-                .await
-                .inspect_err(|error| {
-                    let peer = &self.servers[number].address;
-                    tracing::debug!(%peer, %error, "cannot probe a node");
-                })
-                .ok()?;
-            let status = response.status;
-            response.read().await.ok()?;
-            Some(status)
-        };
+        // Later requests use the connection, and it is checked only when it is opened for a
+        // credential.
+        let exchange = self.servers[number].health(self.authorization.as_ref());
         matches!(timeout(PROBE_TIME, exchange).await, Ok(Some(status)) if !status.is_server_error())
     }
 

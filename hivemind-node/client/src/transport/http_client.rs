@@ -1,135 +1,20 @@
 //! Sends requests to the HTTP API of a cluster, for applications without a node.
 
 use std::fmt;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use hivemind_api::DEFAULT_HTTP_PORT;
+use hivemind_base::text_file::trimmed;
 use http::HeaderValue;
 use serde::de::DeserializeOwned;
-use thiserror::Error;
 
-use super::endpoint::Endpoint;
 use super::node_choice::NodeChoice;
-use super::node_client::{self, ApiResponse};
-use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certificates};
+use super::server::{ApiResponse, Server, authorization};
 use crate::{Access, ClientError, RegionClient};
 
 /// How long a request waits for a daemon that restarts. After a crash, systemd starts it in 5 s.
 const RESTART_WAIT: Duration = Duration::from_secs(10);
-
-/// How an [`HttpClient`] reaches the cluster.
-///
-/// If the only endpoint is that in `HIVEMIND_ADDR`, the variables `HIVEMIND_CA_FILE` and
-/// `HIVEMIND_CREDENTIAL_FILE` provide the fields that are `None`.
-#[derive(Clone)]
-pub struct HttpSettings {
-    /// The HTTP addresses of some nodes, such as `https://eu1.example.org:6553`, or the path of the
-    /// daemon's Unix socket. If one does not respond, the client uses the next. Default:
-    /// `HIVEMIND_ADDR`, or else the daemon on this machine.
-    pub endpoints: Vec<String>,
-    /// The file with the cluster's CA certificate, which `hivemind ca` prints. Needed for `https`.
-    pub ca_file: Option<PathBuf>,
-    /// The secret of a credential, which `hivemind credential create` prints.
-    pub credential: Option<String>,
-}
-
-impl Default for HttpSettings {
-    fn default() -> Self {
-        let local = || format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}");
-        HttpSettings {
-            endpoints: vec![address_in_environment().unwrap_or_else(local)],
-            ca_file: None,
-            credential: None,
-        }
-    }
-}
-
-impl HttpSettings {
-    /// The other variables belong to `HIVEMIND_ADDR`, so its credential is sent to no other
-    /// address.
-    fn with_environment(mut self) -> Result<Self, HttpSettingsError> {
-        if address_in_environment().is_none_or(|address| self.endpoints != [address]) {
-            return Ok(self);
-        }
-        self.ca_file = self
-            .ca_file
-            .or_else(|| file_in_environment("HIVEMIND_CA_FILE"));
-        if self.credential.is_none()
-            && let Some(file) = file_in_environment("HIVEMIND_CREDENTIAL_FILE")
-        {
-            let text = hivemind_base::atomic_file::read_text(&file).map_err(|error| {
-                HttpSettingsError::CredentialFile {
-                    file: file.display().to_string(),
-                    reason: error.to_string(),
-                }
-            })?;
-            // `hivemind init` prints the recovery key on a second line.
-            let secret = text
-                .trim()
-                .lines()
-                .next()
-                .ok_or(HttpSettingsError::Credential)?;
-            self.credential = Some(secret.to_owned());
-        }
-        Ok(self)
-    }
-}
-
-fn address_in_environment() -> Option<String> {
-    std::env::var("HIVEMIND_ADDR")
-        .ok()
-        .filter(|address| !address.is_empty())
-}
-
-fn file_in_environment(variable: &str) -> Option<PathBuf> {
-    std::env::var_os(variable)
-        .filter(|file| !file.is_empty())
-        .map(PathBuf::from)
-}
-
-impl fmt::Debug for HttpSettings {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("HttpSettings")
-            .field("endpoints", &self.endpoints)
-            .field("ca_file", &self.ca_file)
-            .finish_non_exhaustive()
-    }
-}
-
-/// Why the settings of an [`HttpClient`] are invalid.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum HttpSettingsError {
-    /// There is no endpoint.
-    #[error("`endpoints` is empty; name at least one node")]
-    NoEndpoint,
-    /// An endpoint or the CA certificate is unusable.
-    #[error(transparent)]
-    Address(#[from] AddressError),
-    /// The endpoint uses TLS, but there is no CA certificate.
-    #[error(
-        "{url}: https needs the cluster's CA certificate: export it with `hivemind ca` on a member, and set `ca_file`"
-    )]
-    NoCaFile {
-        /// The endpoint.
-        url: String,
-    },
-    /// The credential has characters that no credential has.
-    #[error("the credential is not valid; use the line that `hivemind credential create` prints")]
-    Credential,
-    /// The file in `HIVEMIND_CREDENTIAL_FILE` cannot be read.
-    #[error("cannot read the credential file {file}: {reason}; check HIVEMIND_CREDENTIAL_FILE")]
-    #[non_exhaustive]
-    CredentialFile {
-        /// The file.
-        file: String,
-        /// Why it cannot be read.
-        reason: String,
-    },
-}
 
 /// Access to the records of a cluster for applications without a node. Cheap to clone.
 ///
@@ -153,7 +38,7 @@ pub enum HttpSettingsError {
 /// ```
 #[derive(Clone)]
 pub struct HttpClient {
-    pub(crate) servers: Arc<[Arc<Endpoint>]>,
+    pub(crate) servers: Arc<[Arc<dyn Server>]>,
     /// The server that responded last.
     pub(crate) preferred: Arc<NodeChoice>,
     pub(crate) authorization: Option<HeaderValue>,
@@ -168,7 +53,7 @@ pub struct HttpClient {
 
 impl fmt::Debug for HttpClient {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let servers = self.servers.iter().map(|server| server.address.to_string());
+        let servers = self.servers.iter().map(|server| server.to_string());
         f.debug_struct("HttpClient")
             .field("servers", &servers.collect::<Vec<_>>())
             .finish_non_exhaustive()
@@ -176,49 +61,10 @@ impl fmt::Debug for HttpClient {
 }
 
 impl HttpClient {
-    /// Checks the settings. The first request connects.
-    ///
-    /// # Errors
-    /// [`HttpSettingsError`].
-    pub fn new(settings: &HttpSettings) -> Result<Self, HttpSettingsError> {
-        let HttpSettings {
-            endpoints,
-            ca_file,
-            credential,
-        } = settings.clone().with_environment()?;
-        let authorization = credential.as_deref().map(authorization).transpose()?;
-        let ca_certificates = ca_file.as_deref().map(read_ca_certificates).transpose()?;
-        let address = |endpoint: &String| {
-            if endpoint.starts_with('/') {
-                return Ok(ServerAddress::Socket(Path::new(endpoint).to_owned()));
-            }
-            let url = NodeUrl::parse(endpoint)?;
-            Ok(match (url.is_tls, &ca_certificates) {
-                (true, Some(certificates)) => url.tls(certificates, None)?,
-                (true, None) => {
-                    return Err(HttpSettingsError::NoCaFile {
-                        url: endpoint.clone(),
-                    });
-                }
-                // Nodes can serve plain HTTP to containers and trusted networks, but a credential
-                // must not be sent there.
-                (false, _) => url.plain(authorization.is_none())?,
-            })
-        };
-        let addresses: Vec<ServerAddress> =
-            endpoints.iter().map(address).collect::<Result<_, _>>()?;
-        if addresses.is_empty() {
-            return Err(HttpSettingsError::NoEndpoint);
-        }
-        let servers = addresses
-            .into_iter()
-            .map(Endpoint::new)
-            .map(Arc::new)
-            .collect();
-        Ok(HttpClient::of_servers(servers, authorization))
-    }
-
-    fn of_servers(servers: Arc<[Arc<Endpoint>]>, authorization: Option<HeaderValue>) -> Self {
+    pub(super) fn of_servers(
+        servers: Arc<[Arc<dyn Server>]>,
+        authorization: Option<HeaderValue>,
+    ) -> Self {
         HttpClient {
             servers,
             preferred: Arc::default(),
@@ -228,18 +74,6 @@ impl HttpClient {
             waits_for_quorum: false,
             fails_fast: false,
         }
-    }
-
-    /// A client of one node, for an application that has found it in its own way.
-    ///
-    /// # Errors
-    /// [`HttpSettingsError::Credential`].
-    pub(crate) fn of_endpoint(
-        endpoint: Arc<Endpoint>,
-        credential: Option<&str>,
-    ) -> Result<Self, HttpSettingsError> {
-        let authorization = credential.map(authorization).transpose()?;
-        Ok(HttpClient::of_servers([endpoint].into(), authorization))
     }
 
     /// Access to the records of a region. The region `global` always exists.
@@ -260,17 +94,12 @@ impl HttpClient {
     pub fn with_credential(self, secret: &str) -> Self {
         // A secret with invalid characters is refused like any other wrong one.
         let authorization =
-            authorization(secret).unwrap_or(HeaderValue::from_static("Bearer invalid"));
+            authorization(trimmed(secret)).unwrap_or(HeaderValue::from_static("Bearer invalid"));
         HttpClient {
             authorization: Some(authorization),
             ..self
         }
     }
-}
-
-fn authorization(secret: &str) -> Result<HeaderValue, HttpSettingsError> {
-    node_client::authorization(hivemind_base::text_file::trimmed(secret))
-        .map_err(|_| HttpSettingsError::Credential)
 }
 
 pub(crate) fn parse<T: DeserializeOwned>(response: &ApiResponse) -> Result<T, ClientError> {

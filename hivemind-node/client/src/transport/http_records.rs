@@ -19,7 +19,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::http_client::{HttpClient, parse};
-use super::node_client::ApiResponse;
+use super::server::ApiResponse;
 use crate::request::{ApiRequest, IDEMPOTENCY_KEY};
 use crate::routes::{self, Route};
 use crate::sending::{BoxFuture, DatedReply, Link};

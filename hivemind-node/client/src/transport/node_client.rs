@@ -1,48 +1,27 @@
 //! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds the choice of
 //! a node, and the CLI its messages.
 
+use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
-use bytes::Bytes;
-use hivemind_api::model::ApiErrorBody;
-use http::{HeaderMap, HeaderValue, StatusCode};
+use http::{HeaderValue, StatusCode};
 
+use super::endpoint::{Endpoint, Limits, MAX_RESPONSE_BYTES, Response};
+use super::server::{ApiResponse, SendError, Server, authorization};
+use super::server_address::ServerAddress;
 use crate::request::ApiRequest;
-use crate::retry_policy::{AttemptError, RetryPolicy, Verdict};
-use crate::transport::endpoint::{Endpoint, ExchangeError, Limits, Response};
-use crate::transport::server_address::ServerAddress;
-use crate::{HttpClient, HttpSettingsError};
+use crate::retry_policy::RetryPolicy;
+use crate::sending::BoxFuture;
+use crate::{HttpClient, HttpSettingsError, routes};
 
-/// A complete response with a status from 200 to 299.
-#[derive(Debug)]
-pub struct ApiResponse {
-    /// The HTTP status.
-    pub status: StatusCode,
-    /// The HTTP headers.
-    pub headers: HeaderMap,
-    /// The whole body.
-    pub body: Bytes,
-    /// Whether the method of the request can change something.
-    pub(crate) is_of_change: bool,
-}
-
-/// Why a request has no successful response.
-#[derive(Debug)]
-pub enum SendError {
-    /// The request has got no response.
-    Exchange(ExchangeError),
-    /// The node has sent a problem document.
-    Problem(Box<ApiErrorBody>),
-    /// The response has no problem document, so it may come from a proxy.
-    Foreign(StatusCode),
-    /// The body of the response is incomplete or invalid.
-    Unreadable {
-        /// The status of the response.
-        status: StatusCode,
-        /// What is wrong with the body.
-        reason: String,
-    },
-}
+/// The limits of an [`HttpClient`].
+const LIMITS: Limits = Limits {
+    connect: Duration::from_secs(5),
+    response: Duration::from_secs(15),
+    bytes: MAX_RESPONSE_BYTES,
+    idle_connections: 64,
+};
 
 impl SendError {
     /// Reads the error from a response that does not have the expected status.
@@ -57,33 +36,8 @@ impl SendError {
     }
 }
 
-impl AttemptError for SendError {
-    fn verdict(&self) -> Verdict {
-        match self {
-            SendError::Exchange(ExchangeError::Invalid(_)) => Verdict::Refused,
-            SendError::Exchange(ExchangeError::Connect(_) | ExchangeError::ConnectTimeout(_)) => {
-                Verdict::Unavailable
-            }
-            // If a node dies after it has accepted the connection, only timing decides between
-            // these two.
-            SendError::Exchange(ExchangeError::Closed(_) | ExchangeError::NoResponse(_)) => {
-                Verdict::Unknown
-            }
-            SendError::Problem(problem) => problem.verdict(),
-            SendError::Foreign(status) | SendError::Unreadable { status, .. } => {
-                // The server error of a proxy can hide that the node has made the change.
-                if status.is_success() || status.is_server_error() {
-                    Verdict::Unknown
-                } else {
-                    Verdict::Unavailable
-                }
-            }
-        }
-    }
-}
-
 /// Sends a request once, and reads its response.
-pub(crate) async fn attempt(
+async fn attempt(
     endpoint: &Endpoint,
     request: &ApiRequest,
     authorization: Option<&HeaderValue>,
@@ -111,6 +65,43 @@ pub(crate) async fn attempt(
     })
 }
 
+impl Server for Endpoint {
+    fn host(&self) -> Option<&str> {
+        let is_socket = matches!(self.address, ServerAddress::Socket(_));
+        (!is_socket).then(|| self.address.host())
+    }
+
+    fn attempt<'a>(
+        &'a self,
+        request: &'a ApiRequest,
+        authorization: Option<&'a HeaderValue>,
+    ) -> BoxFuture<'a, Result<ApiResponse, SendError>> {
+        Box::pin(attempt(self, request, authorization, LIMITS))
+    }
+
+    fn health<'a>(
+        &'a self,
+        authorization: Option<&'a HeaderValue>,
+    ) -> BoxFuture<'a, Option<StatusCode>> {
+        Box::pin(async move {
+            let response = self
+                .send(&routes::health().get(), authorization, LIMITS)
+                .await
+                .inspect_err(|error| tracing::debug!(peer = %self, %error, "cannot probe a node"))
+                .ok()?;
+            let status = response.status;
+            response.read().await.ok()?;
+            Some(status)
+        })
+    }
+}
+
+impl fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.address.fmt(f)
+    }
+}
+
 /// A client of one node, whose errors keep their causes. Cheap to clone.
 #[derive(Clone)]
 pub struct NodeClient {
@@ -135,7 +126,7 @@ impl NodeClient {
     /// # Errors
     /// [`HttpSettingsError::Credential`].
     pub fn typed(&self, secret: Option<&str>) -> Result<HttpClient, HttpSettingsError> {
-        HttpClient::of_endpoint(Arc::clone(&self.endpoint), secret)
+        HttpClient::of_endpoint(self.endpoint.clone(), secret)
     }
 
     /// Sends a request as often as the policy allows. All attempts have one credential, because an
@@ -172,13 +163,4 @@ impl NodeClient {
             .await
             .map_err(SendError::Exchange)
     }
-}
-
-/// The value of the header `Authorization`.
-pub(crate) fn authorization(secret: &str) -> Result<HeaderValue, SendError> {
-    let value = HeaderValue::from_str(&format!("Bearer {secret}"));
-    let mut value =
-        value.map_err(|error| SendError::Exchange(ExchangeError::Invalid(error.into())))?;
-    value.set_sensitive(true);
-    Ok(value)
 }

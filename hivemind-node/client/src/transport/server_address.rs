@@ -1,6 +1,5 @@
 //! Finds the address of a node's API, connects to it, and verifies the node.
 
-use std::io;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,6 +17,7 @@ use rustls::pki_types::{CertificateDer, ServerName};
 use thiserror::Error;
 use tokio::net::{TcpStream, UnixStream};
 
+use super::server::ConnectError;
 use super::socket_owner::{daemon_user, users_of_server};
 
 /// The address of a node's HTTP API.
@@ -70,20 +70,6 @@ pub enum AddressError {
         /// What is wrong.
         reason: String,
     },
-}
-
-/// Why there is no connection. Nothing was sent.
-#[derive(Debug, Error)]
-pub enum ConnectError {
-    /// Nothing listens there, or the address is not reachable.
-    #[error("cannot connect: {0}")]
-    Refused(io::Error),
-    /// The server may not receive a credential.
-    #[error("did not send the credential: {0}")]
-    UntrustedServer(String),
-    /// The server is not the expected node.
-    #[error("TLS handshake failed: {0}")]
-    Tls(io::Error),
 }
 
 /// A parsed URL.

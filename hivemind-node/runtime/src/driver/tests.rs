@@ -95,7 +95,11 @@ fn prepare() -> (Fixture, DriverTask) {
         seeds: Vec::new(),
         awaits_seeds: false,
         first_voters: Vec::new(),
-        bootstrap: Some(ClusterBootstrap { cluster, tag: 1 }),
+        bootstrap: Some(ClusterBootstrap {
+            cluster,
+            tag: 1,
+            admissions: None,
+        }),
         recovered,
         settings: Settings::default(),
         keys: keys.clone(),

@@ -6,6 +6,9 @@
 //!
 //! A token that fixes a site has more before the CRC: whether it is ephemeral, and the length and
 //! the name of the site.
+//!
+//! A bootstrap token has neither a fingerprint nor addresses. After its version come the seed, the
+//! number of founders, and the [`TokenTerms`] in the wire encoding.
 
 use std::fmt;
 use std::io;
@@ -16,11 +19,17 @@ use data_encoding::BASE64URL_NOPAD;
 use hivemind_base::text_file;
 use hivemind_core::ids::PublicKey;
 use hivemind_core::keys::Keys;
+use hivemind_core::wire::access::TokenTerms;
+use hivemind_core::wire::codec;
+use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::random_bytes;
 use thiserror::Error;
+
+use super::JoinTokenRequest;
+use crate::rpc::client::ExpectedCa;
 
 const PREFIX: &str = "hm1-";
 const VERSION: u8 = 1;
@@ -29,14 +38,14 @@ const VERSION: u8 = 1;
 const EPHEMERAL_VERSION: u8 = 2;
 /// The version of a token that fixes a site.
 const SITE_VERSION: u8 = 3;
+const BOOTSTRAP_VERSION: u8 = 4;
+/// The maximum number of voters that a bootstrap token can begin with.
+pub const MAX_FOUNDERS: u8 = 7;
 /// Maximum number of addresses in a token.
 pub const MAX_TOKEN_ADDRESSES: usize = 4;
-/// Maximum length of a token: 70 bytes, four addresses of 19 bytes, and 30 bytes for a site,
-/// encoded.
-const MAX_LINE_LENGTH: usize = 256;
+/// Maximum length of a token. Only a bootstrap token with many roles has more than 256 characters.
+const MAX_LINE_LENGTH: usize = 8 << 10;
 const CHECKSUM_LENGTH: usize = 4;
-/// The length of a decoded token without addresses.
-const MIN_LENGTH: usize = 1 + 32 + 32 + 1 + CHECKSUM_LENGTH;
 
 fn advice_for(unreadable: &io::Error) -> &'static str {
     if unreadable.kind() == io::ErrorKind::PermissionDenied {
@@ -92,7 +101,7 @@ pub enum TokenError {
     Checksum,
     /// A newer version of hivemind created the token.
     #[error(
-        "the join token has version {found}, but this program supports up to {SITE_VERSION}; install the version that the cluster runs"
+        "the join token has version {found}, but this program supports up to {BOOTSTRAP_VERSION}; install the version that the cluster runs"
     )]
     Version {
         /// Version of the token.
@@ -113,13 +122,22 @@ pub struct OtherSiteError {
     own: SiteName,
 }
 
+/// The cluster of a token.
+#[derive(Clone, Debug)]
+enum Cluster {
+    /// It has created the token, and its CA has this fingerprint.
+    Existing(Fingerprint),
+    /// The token founds it, with this number of voters.
+    Bootstrap(u8, TokenTerms),
+}
+
 /// Everything that a new host needs to join a cluster: a secret, the addresses of voters, and the
-/// fingerprint of the cluster's CA.
+/// fingerprint of the cluster's CA. A [bootstrap token](Self::bootstrap) also founds its cluster.
 ///
 /// Only [`JoinToken::line`] shows the secret. `Debug` and error messages do not.
 #[derive(Clone)]
 pub struct JoinToken {
-    ca_fingerprint: Fingerprint,
+    cluster: Cluster,
     seed: [u8; 32],
     addresses: Vec<SocketAddr>,
     /// See [`JoinToken::with_seeds`].
@@ -140,14 +158,69 @@ impl JoinToken {
             .copied()
             .take(MAX_TOKEN_ADDRESSES)
             .collect();
+        JoinToken::new(Cluster::Existing(ca_fingerprint), seed, addresses)
+    }
+
+    fn new(cluster: Cluster, seed: [u8; 32], addresses: Vec<SocketAddr>) -> Self {
         JoinToken {
-            ca_fingerprint,
+            cluster,
             seed,
             addresses,
             other_members: Vec::new(),
             is_ephemeral: false,
             site: None,
         }
+    }
+
+    /// Creates a token for a cluster that does not exist yet, like `hivemind token create
+    /// --bootstrap`. Give all nodes this token, and the same [`seeds`](crate::NodeBuilder::seeds):
+    /// one address of each of the `voters`, which are 1 to 7.
+    ///
+    /// When all seeds run, they found one cluster, and become its voters. For other nodes, it then
+    /// is a join token with the properties in `hosts`, whose TTL begins at that moment. They cannot
+    /// vote. Until then, whoever has the token can found the cluster.
+    ///
+    /// # Errors
+    /// [`Refusal::Invalid`] names the value that is out of its range.
+    pub fn bootstrap(voters: u8, hosts: JoinTokenRequest) -> Result<Self, Refusal> {
+        let terms = TokenTerms {
+            label: hosts.label,
+            permissions: hosts.permissions,
+            ttl: hosts.ttl,
+            uses: hosts.uses,
+        };
+        check_bootstrap(voters, &terms)?;
+        let token = JoinToken::new(
+            Cluster::Bootstrap(voters, terms),
+            random_bytes(),
+            Vec::new(),
+        );
+        if token.line().len() > MAX_LINE_LENGTH {
+            let reason = "a bootstrap token has no space for so many roles and grants; create other tokens for them when the cluster runs";
+            return Err(Refusal::Invalid {
+                reason: reason.into(),
+            });
+        }
+        Ok(token)
+    }
+
+    /// Returns whether this is a [bootstrap token](Self::bootstrap).
+    pub fn is_bootstrap(&self) -> bool {
+        self.bootstrap_terms().is_some()
+    }
+
+    /// The number of founders, and what the token gives to other hosts.
+    pub(crate) fn bootstrap_terms(&self) -> Option<(u8, &TokenTerms)> {
+        match &self.cluster {
+            Cluster::Existing(_) => None,
+            Cluster::Bootstrap(voters, terms) => Some((*voters, terms)),
+        }
+    }
+
+    /// How a holder of the token recognizes the members of its cluster.
+    pub(crate) fn expected_ca(&self) -> ExpectedCa {
+        self.ca_fingerprint()
+            .map_or_else(|| ExpectedCa::SignedBy(self.id()), ExpectedCa::Fingerprint)
     }
 
     pub(crate) fn into_ephemeral(self) -> Self {
@@ -188,9 +261,12 @@ impl JoinToken {
         }
     }
 
-    /// Returns the fingerprint of the cluster's CA.
-    pub fn ca_fingerprint(&self) -> Fingerprint {
-        self.ca_fingerprint
+    /// Returns the fingerprint of the cluster's CA. A bootstrap token has none.
+    pub fn ca_fingerprint(&self) -> Option<Fingerprint> {
+        match self.cluster {
+            Cluster::Existing(fingerprint) => Some(fingerprint),
+            Cluster::Bootstrap(..) => None,
+        }
     }
 
     /// Returns the addresses of voters.
@@ -221,13 +297,25 @@ impl JoinToken {
     /// Returns the token as one line of text. The line contains the secret, so it must never be
     /// logged.
     pub fn line(&self) -> String {
+        let mut bytes = match &self.cluster {
+            Cluster::Existing(fingerprint) => self.encode_for(fingerprint),
+            Cluster::Bootstrap(voters, terms) => {
+                let terms = codec::encode(terms);
+                [&[BOOTSTRAP_VERSION], &self.seed[..], &[*voters], &terms].concat()
+            }
+        };
+        bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
+        format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))
+    }
+
+    fn encode_for(&self, ca: &Fingerprint) -> Vec<u8> {
         let version = match self.site {
             Some(_) => SITE_VERSION,
             None if self.is_ephemeral => EPHEMERAL_VERSION,
             None => VERSION,
         };
         let mut bytes = vec![version];
-        bytes.extend(self.ca_fingerprint.0);
+        bytes.extend(ca.0);
         bytes.extend(self.seed);
         bytes.push(u8::try_from(self.addresses.len()).expect("at most four"));
         for address in &self.addresses {
@@ -248,8 +336,7 @@ impl JoinToken {
             bytes.push(u8::try_from(site.as_str().len()).expect("the name of a site is short"));
             bytes.extend(site.as_str().as_bytes());
         }
-        bytes.extend(crc32fast::hash(&bytes).to_be_bytes());
-        format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))
+        bytes
     }
 
     /// Reads a token from a file.
@@ -284,14 +371,36 @@ impl JoinToken {
         let bytes = BASE64URL_NOPAD
             .decode(encoded.as_bytes())
             .map_err(|_| TokenError::Encoding)?;
-        match bytes.first() {
-            _ if bytes.len() < MIN_LENGTH => return Err(TokenError::Truncated),
-            Some(&(VERSION..=SITE_VERSION)) => {}
-            Some(&found) => return Err(TokenError::Version { found }),
-            None => return Err(TokenError::Truncated),
+        let mut remaining = Remaining(&bytes);
+        let token = match remaining.take()? {
+            [version @ VERSION..=SITE_VERSION] => JoinToken::take(version, &mut remaining)?,
+            [BOOTSTRAP_VERSION] => JoinToken::take_bootstrap(&mut remaining)?,
+            [found] => return Err(TokenError::Version { found }),
+        };
+        let checksum = u32::from_be_bytes(remaining.take()?);
+        if !remaining.0.is_empty()
+            || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH])
+        {
+            return Err(TokenError::Checksum);
         }
-        let mut remaining = Remaining(&bytes[1..]);
-        let ca_fingerprint = Fingerprint(remaining.take()?);
+        if !token.is_bootstrap() && !(1..=MAX_TOKEN_ADDRESSES).contains(&token.addresses.len()) {
+            return Err(TokenError::Addresses);
+        }
+        Ok(token)
+    }
+
+    fn take_bootstrap(remaining: &mut Remaining<'_>) -> Result<Self, TokenError> {
+        let seed = remaining.take()?;
+        let [voters] = remaining.take()?;
+        let terms = codec::take::<TokenTerms, MAX_LINE_LENGTH>(&mut remaining.0)
+            .map_err(|_| TokenError::Truncated)?;
+        check_bootstrap(voters, &terms).map_err(|_| TokenError::Checksum)?;
+        let cluster = Cluster::Bootstrap(voters, terms);
+        Ok(JoinToken::new(cluster, seed, Vec::new()))
+    }
+
+    fn take(version: u8, remaining: &mut Remaining<'_>) -> Result<Self, TokenError> {
+        let cluster = Cluster::Existing(Fingerprint(remaining.take()?));
         let seed = remaining.take()?;
         let [count] = remaining.take()?;
         let mut addresses = Vec::new();
@@ -303,37 +412,40 @@ impl JoinToken {
             };
             addresses.push(SocketAddr::new(ip, u16::from_be_bytes(remaining.take()?)));
         }
-        let has_site = bytes[0] == SITE_VERSION;
+        let has_site = version == SITE_VERSION;
         let is_ephemeral = if has_site {
             remaining.take::<1>()? == [1]
         } else {
-            bytes[0] == EPHEMERAL_VERSION
+            version == EPHEMERAL_VERSION
         };
         let site = has_site.then(|| remaining.take_site()).transpose()?;
-        let checksum = u32::from_be_bytes(remaining.take()?);
-        if !remaining.0.is_empty()
-            || checksum != crc32fast::hash(&bytes[..bytes.len() - CHECKSUM_LENGTH])
-        {
-            return Err(TokenError::Checksum);
-        }
-        if !(1..=MAX_TOKEN_ADDRESSES).contains(&addresses.len()) {
-            return Err(TokenError::Addresses);
-        }
         Ok(JoinToken {
-            ca_fingerprint,
-            seed,
-            addresses,
-            other_members: Vec::new(),
             is_ephemeral,
             site,
+            ..JoinToken::new(cluster, seed, addresses)
         })
     }
+}
+
+fn check_bootstrap(voters: u8, terms: &TokenTerms) -> Result<(), Refusal> {
+    let invalid = |reason| Err(Refusal::Invalid { reason });
+    if !(1..=MAX_FOUNDERS).contains(&voters) {
+        return invalid(format!(
+            "a cluster cannot begin with {voters} voters; choose 1 to {MAX_FOUNDERS}"
+        ));
+    }
+    if terms.permissions.voter {
+        return invalid(
+            "only the seeds of a bootstrap token vote; use `JoinTokenRequest::for_hosts`".into(),
+        );
+    }
+    check_token(&terms.permissions, terms.ttl, terms.uses)
 }
 
 impl fmt::Debug for JoinToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("JoinToken")
-            .field("ca_fingerprint", &self.ca_fingerprint)
+            .field("cluster", &self.cluster)
             .field("addresses", &self.addresses)
             .finish_non_exhaustive()
     }
@@ -369,14 +481,7 @@ mod tests {
             "192.0.2.1:6550".parse().unwrap(),
             "[fd00::1]:6551".parse().unwrap(),
         ];
-        let token = JoinToken {
-            ca_fingerprint: Fingerprint([1; 32]),
-            seed: [2; 32],
-            addresses,
-            other_members: Vec::new(),
-            is_ephemeral: false,
-            site: None,
-        };
+        let token = JoinToken::new(Cluster::Existing(Fingerprint([1; 32])), [2; 32], addresses);
         hivemind_types::testing::Format::new("join-token", VERSION)
             .with_bytes("line", token.line())
             .with_bytes("id", token.id().0)
@@ -431,7 +536,28 @@ mod tests {
 
     #[test]
     fn truncated_and_changed_tokens_are_rejected() {
-        let line = token().line();
+        let bootstrap = JoinToken::bootstrap(3, JoinTokenRequest::for_hosts(9)).unwrap();
+        let parsed = JoinToken::parse(&bootstrap.line()).unwrap();
+        assert_eq!(parsed.bootstrap_terms(), bootstrap.bootstrap_terms());
+        assert_eq!(parsed.id(), bootstrap.id());
+        assert_only_whole_line_is_accepted(&bootstrap.line());
+        assert_only_whole_line_is_accepted(&token().line());
+    }
+
+    #[test]
+    fn a_bootstrap_token_admits_no_further_voters() {
+        for (voters, request) in [
+            (0, JoinTokenRequest::for_hosts(1)),
+            (MAX_FOUNDERS + 1, JoinTokenRequest::for_hosts(1)),
+            (3, JoinTokenRequest::for_hosts(0)),
+            (3, JoinTokenRequest::for_voters(1)),
+        ] {
+            let result = JoinToken::bootstrap(voters, request);
+            assert!(matches!(result, Err(Refusal::Invalid { .. })), "{voters}");
+        }
+    }
+
+    fn assert_only_whole_line_is_accepted(line: &str) {
         for length in 0..line.len() {
             assert!(
                 JoinToken::parse(&line[..length]).is_err(),
@@ -466,7 +592,7 @@ mod tests {
             TokenError::Truncated
         );
         assert_eq!(
-            JoinToken::parse(&line.repeat(3)).unwrap_err(),
+            JoinToken::parse(&line.repeat(100)).unwrap_err(),
             TokenError::TooLong
         );
         assert_eq!(

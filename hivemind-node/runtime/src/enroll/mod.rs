@@ -8,6 +8,7 @@
 //! node proves that it has the token with a signature of the token's key. This signature is bound
 //! to the connection, so an eavesdropper cannot use it.
 
+pub(crate) mod bootstrap;
 pub(crate) mod ca_key_store;
 mod ca_key_sync;
 mod certificate_addresses;
@@ -16,6 +17,7 @@ mod certificate_renewal;
 pub(crate) mod distrust;
 mod issuer;
 mod join_token;
+mod token_request;
 mod trusted_roots;
 
 use std::net::SocketAddr;
@@ -24,23 +26,26 @@ use std::sync::Arc;
 
 use hivemind_core::ids::{NodeName, PublicKey};
 use hivemind_core::keys::Keys;
+use hivemind_core::storage::RecoveredState;
 use hivemind_core::wire::access::{Enrollment, SignedEnrollment};
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_pki::{NodeIdentity, certificate_request, parse_spiffe_cluster};
+use hivemind_pki::{CertificateFileError, NodeIdentity, certificate_request, parse_spiffe_cluster};
 use hivemind_storage::Storage;
 use rustls::pki_types::CertificateDer;
 
-use crate::rpc::client::{ExpectedCa, REQUEST_TIMEOUT, RpcClient, VerifiedServer};
+use crate::rpc::client::{REQUEST_TIMEOUT, RpcClient, VerifiedServer};
 pub use crate::rpc::enroll_error::EnrollError;
 pub use crate::rpc::member_checks::{ask_members, check_reachable, own_addresses};
 pub use crate::rpc::protocol::ClusterStatus;
 use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_CERTIFICATES, MAX_VOTERS};
 pub use crate::rpc::region_copies::{ask_for_copies, likely_hosts_of_copies};
+pub use bootstrap::take_part_in_founding;
 pub(crate) use ca_key_sync::CaKeySync;
 pub use certificate_addresses::certifiable_addresses;
+use certificate_file::save_ephemeral;
 pub(crate) use certificate_file::{
-    FILE as CERTIFICATE_FILE, load_token_site, remove_certificate, save_ephemeral, save_token_site,
+    FILE as CERTIFICATE_FILE, load_token_site, remove_certificate, save_token_site,
 };
 pub use certificate_file::{
     FirstVoters, first_voter_addresses, has_certificate, is_ephemeral, load_certificate,
@@ -48,7 +53,10 @@ pub use certificate_file::{
 };
 pub(crate) use certificate_renewal::CertificateRenewal;
 pub(crate) use issuer::Issuer;
-pub use join_token::{JoinToken, MAX_TOKEN_ADDRESSES, OtherSiteError, TokenError, TokenFileError};
+pub use join_token::{
+    JoinToken, MAX_FOUNDERS, MAX_TOKEN_ADDRESSES, OtherSiteError, TokenError, TokenFileError,
+};
+pub use token_request::{JoinTokenRequest, role_permissions};
 pub use trusted_roots::{ca_certificate, is_issued_by};
 
 /// Enrolls a new host with a join token.
@@ -68,17 +76,7 @@ pub async fn enroll(
     roles: &[RoleSpec],
     voter: bool,
 ) -> Result<NodeIdentity, EnrollError> {
-    let generated_key = Ed25519Keys::generate()?;
-    let data_folder = folder.to_owned();
-    let open = move || {
-        let new_key = || generated_key.pkcs8().to_vec();
-        hivemind_storage::refuse_newer_data(&data_folder)?;
-        Storage::open(&data_folder, &new_key)
-    };
-    let (storage, recovered, key) = tokio::task::spawn_blocking(open)
-        .await
-        .expect("opening a folder neither panics nor is aborted")?;
-    let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
+    let (storage, recovered, keys) = open_folder(folder).await?;
     let (identity, first_voters) = enroll_with_token(token, keys, name, roles, voter).await?;
     // The node could not start with this certificate, and may still work with its current one.
     let is_foreign = recovered
@@ -90,12 +88,41 @@ pub async fn enroll(
     {
         return Err(EnrollError::OtherCa { address });
     }
+    save_enrollment(folder, token, &identity, &first_voters)?;
+    drop(storage);
+    Ok(identity)
+}
+
+/// Saves what a host has got for its token. The certificate comes last, because it marks the end.
+pub(crate) fn save_enrollment(
+    folder: &Path,
+    token: &JoinToken,
+    identity: &NodeIdentity,
+    first_voters: &FirstVoters,
+) -> Result<(), CertificateFileError> {
+    bootstrap::Promise::remove(folder)?;
     first_voters.save(folder)?;
     save_ephemeral(folder, token.is_ephemeral())?;
     save_token_site(folder, token.site())?;
-    save_certificate(folder, &identity)?;
-    drop(storage);
-    Ok(identity)
+    save_certificate(folder, identity)
+}
+
+/// Creates the data directory and a key if they are missing. The storage keeps the directory locked.
+async fn open_folder(
+    folder: &Path,
+) -> Result<(Storage, RecoveredState, Arc<Ed25519Keys>), EnrollError> {
+    let generated_key = Ed25519Keys::generate()?;
+    let data_folder = folder.to_owned();
+    let open = move || {
+        let new_key = || generated_key.pkcs8().to_vec();
+        hivemind_storage::refuse_newer_data(&data_folder)?;
+        Storage::open(&data_folder, &new_key)
+    };
+    let (storage, recovered, key) = tokio::task::spawn_blocking(open)
+        .await
+        .expect("opening a folder neither panics nor is aborted")?;
+    let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
+    Ok((storage, recovered, keys))
 }
 
 /// Enrolls a key with a join token. Returns the identity with its first certificate, and the
@@ -107,6 +134,9 @@ pub(crate) async fn enroll_with_token(
     roles: &[RoleSpec],
     voter: bool,
 ) -> Result<(NodeIdentity, FirstVoters), EnrollError> {
+    if token.addresses().is_empty() && token.other_members.is_empty() {
+        return Err(EnrollError::NoSeeds);
+    }
     let secret = token.keys();
     let request = certificate_request(&keys, name)?;
     let create_request = |peer: &VerifiedServer| {
@@ -124,7 +154,7 @@ pub(crate) async fn enroll_with_token(
             request: request.clone(),
         }
     };
-    let client = RpcClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint()))?;
+    let client = RpcClient::anonymous(token.expected_ca())?;
     let (response, peer) = client
         .request_from_either(token.addresses(), &token.other_members, create_request)
         .await?;
@@ -204,7 +234,7 @@ mod tests {
     use hivemind_core::wire::command::Refusal;
 
     use super::*;
-    use crate::node::{JoinTokenRequest, Node};
+    use crate::node::Node;
     use hivemind_pki::CertificateAuthority;
 
     /// The first server may be any member, and could replay the enrollment at another one.
@@ -251,7 +281,7 @@ mod tests {
             channel,
         };
         let signed = |channel| Box::new(SignedEnrollment::new(enrollment(channel), &secret, &keys));
-        let client = RpcClient::anonymous(ExpectedCa::Fingerprint(token.ca_fingerprint())).unwrap();
+        let client = RpcClient::anonymous(token.expected_ca()).unwrap();
         let replayed = |_: &VerifiedServer| EnrollmentRequest::Enroll {
             enrollment: signed(Digest256([7; 32])),
             request: request.clone(),

@@ -152,7 +152,8 @@ impl NodeHandle {
         position.ok_or(ReadError::Unavailable)
     }
 
-    /// Subscribes to the events that the node applies from now on.
+    /// Subscribes to the decisions of the voters that the node applies from now on. To learn who
+    /// comes and goes, use [`watch_members`](Self::watch_members).
     pub fn events(&self) -> Feed<AppliedEvent> {
         self.events.subscribe()
     }

@@ -1,7 +1,9 @@
 //! Opens a node's storage and prepares its key and certificate before it starts.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::keys::Keys;
@@ -11,11 +13,16 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use hivemind_storage::{NodeKey, Storage};
+use tokio::time::Instant;
 
 use super::error::NodeStartError;
+use crate::enroll::bootstrap::{Candidate, Promise};
 use crate::enroll::ca_key_store::CaKeyStore;
-use crate::enroll::{self, FirstVoters, JoinToken};
+use crate::enroll::{self, EnrollError, FirstVoters, JoinToken};
 use crate::seeds::{Seed, resolve_all};
+
+/// A start with a bootstrap token waits this long for the other seeds.
+const FOUNDING_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Where a node stores its data.
 pub(super) enum StorageLocation {
@@ -99,15 +106,24 @@ pub(super) struct PreparedIdentity {
     pub(super) is_ephemeral: bool,
 }
 
+/// What a node asks for with its join token.
+pub(super) struct Applicant<'a> {
+    pub(super) name: &'a NodeName,
+    pub(super) folder: Option<&'a PathBuf>,
+    /// Whether it has never been a member.
+    pub(super) is_new: bool,
+    pub(super) roles: &'a [RoleSpec],
+    pub(super) voter: bool,
+    pub(super) listen: SocketAddr,
+    pub(super) seeds: &'a [Seed],
+}
+
 pub(super) async fn prepare_identity(
     source: IdentitySource,
     key: &NodeKey,
-    name: &NodeName,
-    folder: Option<&PathBuf>,
-    roles: &[RoleSpec],
-    voter: bool,
-    seeds: &[Seed],
+    applicant: &Applicant<'_>,
 ) -> Result<PreparedIdentity, NodeStartError> {
+    let name = applicant.name;
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     match source {
         IdentitySource::Identity(identity) if identity.public() == keys.public() => {
@@ -130,7 +146,7 @@ pub(super) async fn prepare_identity(
             })
         }
         IdentitySource::DataFolder(first) => {
-            load_or_obtain_certificate(first, keys, name, folder, roles, voter, seeds).await
+            load_or_obtain_certificate(first, keys, applicant).await
         }
     }
 }
@@ -138,29 +154,20 @@ pub(super) async fn prepare_identity(
 async fn load_or_obtain_certificate(
     first: FirstCertificate,
     keys: Arc<Ed25519Keys>,
-    name: &NodeName,
-    folder: Option<&PathBuf>,
-    roles: &[RoleSpec],
-    voter: bool,
-    seeds: &[Seed],
+    applicant: &Applicant<'_>,
 ) -> Result<PreparedIdentity, NodeStartError> {
-    let ca_keys = Arc::new(CaKeyStore::open(folder)?);
-    if let Some(folder) = folder
-        && let Some(identity) = enroll::load_certificate(folder, &keys)?
-    {
-        return Ok(PreparedIdentity {
-            identity,
-            ca_keys: Some(ca_keys),
-            first_voters: FirstVoters::load(folder),
-            is_ephemeral: enroll::is_ephemeral(folder),
-        });
+    let Applicant { name, folder, .. } = *applicant;
+    if let Some(stored) = load_identity(folder, &keys)? {
+        return Ok(stored);
     }
     let token = match first {
         FirstCertificate::None => return Err(NodeStartError::NoCertificate(name.clone())),
         FirstCertificate::NewCluster(authority) => {
             let identity = authority.issue(keys, name)?;
+            let ca_keys = Arc::new(CaKeyStore::open(folder)?);
             ca_keys.set_current(authority)?;
             if let Some(folder) = folder {
+                Promise::remove(folder)?;
                 enroll::save_certificate(folder, &identity)?;
             }
             return Ok(PreparedIdentity {
@@ -173,14 +180,17 @@ async fn load_or_obtain_certificate(
         FirstCertificate::Token(token) => token,
         FirstCertificate::TokenFile(path) => JoinToken::read(&path)?,
     };
-    let token = token.with_seeds(resolve_all(seeds).await);
+    wait_until_founded(&token, &keys, applicant).await?;
+    if let Some(founder) = load_identity(folder, &keys)? {
+        return Ok(founder);
+    }
+    let token = token.with_seeds(resolve_all(applicant.seeds).await);
+    let voter = applicant.voter && !token.is_bootstrap();
+    let ca_keys = Arc::new(CaKeyStore::open(folder)?);
     let (identity, first_voters) =
-        enroll::enroll_with_token(&token, keys, name, roles, voter).await?;
+        enroll::enroll_with_token(&token, keys, name, applicant.roles, voter).await?;
     if let Some(folder) = folder {
-        first_voters.save(folder)?;
-        enroll::save_ephemeral(folder, token.is_ephemeral())?;
-        enroll::save_token_site(folder, token.site())?;
-        enroll::save_certificate(folder, &identity)?;
+        enroll::save_enrollment(folder, &token, &identity, &first_voters)?;
     }
     Ok(PreparedIdentity {
         identity,
@@ -188,6 +198,61 @@ async fn load_or_obtain_certificate(
         first_voters,
         is_ephemeral: token.is_ephemeral(),
     })
+}
+
+/// `None` if there is no data directory with a certificate.
+fn load_identity(
+    folder: Option<&PathBuf>,
+    keys: &Arc<Ed25519Keys>,
+) -> Result<Option<PreparedIdentity>, NodeStartError> {
+    let Some(folder) = folder else {
+        return Ok(None);
+    };
+    let Some(identity) = enroll::load_certificate(folder, keys)? else {
+        return Ok(None);
+    };
+    Ok(Some(PreparedIdentity {
+        identity,
+        ca_keys: Some(Arc::new(CaKeyStore::open(Some(folder))?)),
+        first_voters: FirstVoters::load(folder),
+        is_ephemeral: enroll::is_ephemeral(folder),
+    }))
+}
+
+/// Returns at once unless this is a bootstrap token. Afterwards, a founder has its certificate.
+async fn wait_until_founded(
+    token: &JoinToken,
+    keys: &Arc<Ed25519Keys>,
+    applicant: &Applicant<'_>,
+) -> Result<(), EnrollError> {
+    // Without a disk, a node could not keep its promise.
+    let (Some(folder), true) = (applicant.folder, applicant.is_new) else {
+        return Ok(());
+    };
+    if token.is_bootstrap() && applicant.seeds.is_empty() {
+        return Err(EnrollError::NoSeeds);
+    }
+    let candidate = Candidate {
+        folder,
+        token,
+        keys,
+        name: applicant.name,
+        listen: applicant.listen,
+        seeds: applicant.seeds,
+    };
+    let deadline = Instant::now() + FOUNDING_TIMEOUT;
+    let mut logged = String::new();
+    loop {
+        match candidate.attempt().await {
+            Err(EnrollError::NotFounded(reason)) if Instant::now() < deadline => {
+                if reason != logged {
+                    tracing::warn!(node = %applicant.name, "waiting for the cluster: {reason}");
+                    logged = reason;
+                }
+            }
+            result => return result.map(drop),
+        }
+    }
 }
 
 /// Checks that the certificate and the stored data belong to the same cluster. Returns the cluster.

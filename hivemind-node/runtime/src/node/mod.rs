@@ -37,7 +37,7 @@ pub use error::{Error, NodeStartError, ServeError};
 pub use membership::{DEFAULT_RESTART_GRACE, JoinError, MembershipError};
 pub use other_members::{ClusterProblems, keep_last_working_replica};
 pub use tokens_and_credentials::{
-    CredentialSecret, JoinTokenRequest, NewCredential, SecretCreationError, issue_credential_by,
+    CredentialSecret, NewCredential, SecretCreationError, issue_credential_by,
 };
 
 use crate::NodeHandle;

@@ -32,6 +32,7 @@ use super::{Node, NodeHandle};
 use crate::backup::region_source::serve_voters;
 use crate::backup::uploads::BackupUploads;
 use crate::boot_id::current_boot;
+use crate::commands::Commands;
 use crate::driver::{AppliedEvents, Driver, DriverInputs, DriverOutputs, Request};
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::enroll::{CaKeySync, CertificateRenewal};
@@ -39,16 +40,19 @@ use crate::event_queue::Queues;
 use crate::feed::FeedSender;
 use crate::handle::recent_commit::RecentCommit;
 use crate::handle::shared_waits::SharedWaits;
+use crate::host_description::AgentInputs;
 use crate::port_probes::PortProber;
 use crate::problem_board::{ProblemBoard, ProblemSubscriber};
 use crate::reconciler::{
     ApplyStatus, LateHandle, LateStart, ReconcilerChannels, describe, spawn_reconciler, stop_role,
 };
+#[cfg(not(feature = "commands"))]
+use crate::refused_runs::spawn_agent;
 use crate::registry;
 use crate::rpc::tunnel::Tunnels;
 use crate::rpc_server::{self, RpcServer};
-use crate::runs::local_files::RunFiles;
-use crate::runs::{AgentInputs, Commands, spawn_agent};
+#[cfg(feature = "commands")]
+use crate::runs::{local_files::RunFiles, spawn_agent};
 use crate::seeds::Seed;
 use crate::table_copies::TableCopies;
 
@@ -255,6 +259,7 @@ pub(super) fn spawn_node(
         announcements: Arc::default(),
         shared_waits: SharedWaits::default(),
         commands: commands_in,
+        #[cfg(feature = "commands")]
         run_files: RunFiles::default(),
         tunnels: Tunnels::default(),
         backup_messages: outputs.backup_messages.clone(),

@@ -7,13 +7,10 @@ use std::time::Duration;
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use hivemind_core::ids::{Digest256, Position};
 use hivemind_core::keys::hash;
-use hivemind_core::wire::access::{
-    Credential, CredentialId, Label, NodePermissions, Right, RolePermissions,
-};
+use hivemind_core::wire::access::{Credential, CredentialId, Label, Right};
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::grants::Grants;
-use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::SiteName;
 use hivemind_pki::Fingerprint;
 use hivemind_pki::random_bytes;
@@ -21,68 +18,13 @@ use thiserror::Error;
 use tokio::time::timeout;
 
 use crate::NodeHandle;
-use crate::enroll::{JoinToken, MAX_TOKEN_ADDRESSES};
+use crate::enroll::{JoinToken, JoinTokenRequest, MAX_TOKEN_ADDRESSES};
 use crate::rpc::client::voter_addresses;
 
 /// Prefix of every credential secret, so that secret scanners recognize a leaked one.
 const PREFIX: &str = "hmc1-";
 /// The time to wait until the view has a committed change.
 const VIEW_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The properties of a new join token.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct JoinTokenRequest {
-    /// A description for people.
-    pub label: Label,
-    /// What the admitted nodes may do.
-    pub permissions: NodePermissions,
-    /// How long the token is valid, by the clock of the voters.
-    pub ttl: Duration,
-    /// How many nodes it can admit.
-    pub uses: u32,
-}
-
-impl JoinTokenRequest {
-    /// A token for this number of hosts, which is valid for an hour. They may publish and read all
-    /// sections, and read all records.
-    pub fn for_hosts(uses: u32) -> Self {
-        let roles = ["host", "observer"]
-            .map(|name| RolePermissions::unrestricted(RoleSpec::new(name).name))
-            .into();
-        JoinTokenRequest {
-            label: Label::new("created by a program").expect("a valid label"),
-            permissions: NodePermissions {
-                roles,
-                voter: false,
-                grants: Grants::on_everything(Right::Read),
-            },
-            ttl: Duration::from_hours(1),
-            uses,
-        }
-    }
-
-    /// The same for nodes that may [vote](crate::NodeBuilder::voter). They may do everything with
-    /// records.
-    pub fn for_voters(uses: u32) -> Self {
-        let mut request = JoinTokenRequest::for_hosts(uses);
-        request.permissions.voter = true;
-        request
-    }
-
-    /// Also permits this role.
-    #[must_use]
-    pub fn with_role(mut self, role: &RoleSpec) -> Self {
-        self.permissions.roles.push(role.into());
-        self
-    }
-
-    /// Replaces what the hosts may do with records.
-    #[must_use]
-    pub fn with_grants(mut self, grants: Grants) -> Self {
-        self.permissions.grants = grants;
-        self
-    }
-}
 
 /// Why no token or credential was created.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

@@ -10,7 +10,7 @@ use hivemind_core::ids::{ClusterId, Digest256, PublicKey};
 use hivemind_core::view::View;
 use hivemind_pki::{
     Fingerprint, NodeIdentity, PeerVerifier, ServerCertificateCheck, TlsVerifier, Validity,
-    ca_cluster,
+    ca_cluster, ca_signed_by,
 };
 use hivemind_transport::{
     ENROLL_ALPN, IdentityError, extended_timeout, has_small_mtu, is_other_ca_error,
@@ -56,6 +56,8 @@ pub(crate) struct VerifiedServer {
 pub(crate) enum ExpectedCa {
     /// The server must send a CA certificate with this fingerprint.
     Fingerprint(Fingerprint),
+    /// The server must send a CA certificate whose key this bootstrap token has signed.
+    SignedBy(PublicKey),
     /// One of these CAs must have issued the server's certificate.
     Roots(Vec<CertificateDer<'static>>),
     /// Any CA that the server sends. This proves nothing about the server.
@@ -76,6 +78,7 @@ impl ExpectedCa {
                     .find(|root| Fingerprint::of_certificate(root) == Some(*expected))?;
                 Some(vec![ca.clone().into_owned()])
             }
+            ExpectedCa::SignedBy(token) => Some(vec![ca_signed_by(token, intermediates)?]),
             ExpectedCa::Roots(roots) => Some(roots.clone()),
             ExpectedCa::Any => Some(
                 intermediates
@@ -261,6 +264,9 @@ impl RpcClient {
         if second.is_empty() {
             return from_first.await;
         }
+        if first.is_empty() {
+            return self.request(second, &create_request, REQUEST_TIMEOUT).await;
+        }
         let mut from_second = pin!(async {
             tokio::time::sleep(HEAD_START).await;
             self.request(second, &create_request, REQUEST_TIMEOUT).await
@@ -318,10 +324,17 @@ impl RpcClient {
         address: SocketAddr,
         request: &EnrollmentRequest,
     ) -> Option<EnrollmentResponse> {
-        self.request_from(address, CONNECT_TIMEOUT, |_| request.clone())
-            .await
-            .ok()
-            .map(|(response, _)| response)
+        self.try_ask(address, request).await.ok()
+    }
+
+    /// Like [`ask`](Self::ask), with the cause of a failure.
+    pub(crate) async fn try_ask(
+        &self,
+        address: SocketAddr,
+        request: &EnrollmentRequest,
+    ) -> Result<EnrollmentResponse, Cause> {
+        let exchange = self.request_from(address, CONNECT_TIMEOUT, |_| request.clone());
+        Ok(exchange.await?.0)
     }
 
     /// Whether a server says that it belongs to this cluster, and hears a leader.

@@ -6,7 +6,7 @@ use hivemind_core::wire::command::Refusal;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CaError, CertificateFileError};
 use hivemind_storage::OpenError;
-use hivemind_transport::IdentityError;
+use hivemind_transport::{BindError, IdentityError};
 use thiserror::Error;
 
 /// Why a node did not get a certificate. A retry is always safe.
@@ -27,6 +27,17 @@ pub enum EnrollError {
     /// No voter responded, or none could decide. Contains the result for each address.
     #[error("no voter answered the request: {}; check that these addresses are reachable by UDP and that a majority of voters is running, then try again", list_results(.0))]
     NoDecision(Vec<(SocketAddr, &'static str)>),
+    /// The cluster of a bootstrap token does not exist yet. The text says what is missing.
+    #[error("the cluster of this bootstrap token does not exist yet: {0}")]
+    NotFounded(String),
+    /// A bootstrap token has no addresses, and no seed has one.
+    #[error(
+        "a bootstrap token has no addresses; list the voters in `seeds`, and check that their names resolve"
+    )]
+    NoSeeds,
+    /// The node cannot listen for the other holders of its bootstrap token.
+    #[error(transparent)]
+    Bind(#[from] BindError),
     /// The response does not contain the requested certificate.
     #[error(
         "the response has no certificate for this node's key and name; the server may run another version"

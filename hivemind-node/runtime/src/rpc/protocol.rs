@@ -4,6 +4,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use hivemind_core::bootstrap::SeedStatus;
 use hivemind_core::groups::RegionCopy;
 use hivemind_core::ids::{Digest256, GroupId, Index, PublicKey};
 use hivemind_core::keys::Signature;
@@ -94,6 +95,9 @@ pub(crate) enum EnrollmentRequest {
     RouteGuards(Vec<Guard>),
     /// End the guard with this key on this proxy. Only voters send it.
     ReleaseGuard(String),
+    /// Say how far this machine is with founding a cluster. Only between holders of one bootstrap
+    /// token.
+    SeedStatus,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -164,6 +168,7 @@ pub(crate) enum EnrollmentResponse {
     RegionCopies(HostCopies),
     /// The details are in the order of the replicas.
     DetailedCopies(HostCopies, Vec<CopyDetails>),
+    SeedStatus(SeedStatus),
 }
 
 /// The fields of a [`CopyInfo`] that its encoding lacks.
@@ -272,6 +277,14 @@ mod tests {
             .with_added_variant(
                 "EnrollmentRequest::ReleaseGuard",
                 "only for proxies that list guards",
+            )
+            .with_added_variant(
+                "EnrollmentRequest::SeedStatus",
+                "only for holders of a bootstrap token",
+            )
+            .with_added_variant(
+                "EnrollmentResponse::SeedStatus",
+                "it answers only that request",
             )
             .assert_unchanged();
     }

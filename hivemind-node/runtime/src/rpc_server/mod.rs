@@ -29,6 +29,7 @@ use crate::rpc::protocol::{
     channel_binding, receive_request, send_message,
 };
 use crate::rpc::tunnel::accept_tunnels;
+#[cfg(feature = "commands")]
 use crate::runs::file_sharing::share_files;
 use crate::{NodeHandle, route_uses};
 
@@ -121,10 +122,16 @@ impl RpcServer {
                     "the peer is anonymous, or the connection limit is reached",
                 ));
             };
-            if let EnrollmentRequest::RunFile(first) = request {
-                return share_files(&self.handle, key, connection, first, send).await;
+            match request {
+                #[cfg(feature = "commands")]
+                EnrollmentRequest::RunFile(first) => {
+                    share_files(&self.handle, key, connection, first, send).await?;
+                }
+                EnrollmentRequest::Tunnel => {
+                    accept_tunnels(&self.handle, key, connection, (send, receive)).await;
+                }
+                _ => return Err(declined("this node keeps no files of runs")),
             }
-            accept_tunnels(&self.handle, key, connection, (send, receive)).await;
             return Ok(());
         }
         if let EnrollmentRequest::RegionBackup(group) = request {
@@ -217,6 +224,7 @@ impl RpcServer {
             | EnrollmentRequest::RegionCopy { .. }
             | EnrollmentRequest::RegionCopies { .. }
             | EnrollmentRequest::RunFile(_)
+            | EnrollmentRequest::SeedStatus
             | EnrollmentRequest::Tunnel => EnrollmentResponse::RetryLater,
             request @ (EnrollmentRequest::RouteUses(_)
             | EnrollmentRequest::RouteGuards(_)

@@ -287,7 +287,7 @@ fn hosts_aboard(view: &View) -> Vec<NodeName> {
         .values()
         .map(|host| &*host.member);
     let others = view
-        .members()
+        .known_members()
         .chain(absent)
         .filter(|host| host.site() == view.site() && host.node != view.node);
     others.map(|host| host.name.clone()).collect()

@@ -50,7 +50,7 @@ impl FilePeers {
         else {
             return Share::Nothing;
         };
-        let mut peers: Vec<&MemberInfo> = view.members().collect();
+        let mut peers: Vec<&MemberInfo> = view.known_members().collect();
         peers.retain(|peer| {
             peer.site() == view.site() && peer.node != view.node && view.is_reachable(peer.node)
         });

@@ -12,7 +12,6 @@ mod http;
 pub mod input;
 pub(crate) mod local_files;
 mod output_store;
-mod published_labels;
 pub(crate) mod rollout;
 mod root_service;
 mod signing_key;
@@ -20,7 +19,7 @@ mod transfers;
 pub(crate) mod upload;
 
 pub use crate::commands::{Call, Commands};
-pub(crate) use agent::{AgentInputs, spawn_agent};
+pub(crate) use agent::spawn_agent;
 pub use client::{RunClient, RunClientError, Selection};
 pub use root_service::serve;
 pub use signing_key::{SigningKey, SigningKeyError};

@@ -2,8 +2,10 @@
 
 mod cell;
 mod json;
+mod leading;
 mod replica;
 mod replicated;
+mod stale_query;
 mod version;
 mod watch;
 
@@ -13,6 +15,7 @@ use serde::de::DeserializeOwned;
 
 pub(crate) use self::replica::Installation;
 pub use self::replicated::{Replicated, StateMachineError};
+pub use self::stale_query::MaybeStaleOutput;
 pub use self::version::StateMachineVersion;
 pub use self::watch::StateWatch;
 

@@ -3,7 +3,9 @@
 use std::marker::PhantomData;
 
 use bytes::Bytes;
+use hivemind_core::groups::GroupStatus;
 use hivemind_core::ids::NodeName;
+use hivemind_core::machine::Machine;
 use hivemind_core::message::GroupOutcome;
 use hivemind_core::wire::codec;
 use hivemind_core::with_required_version;
@@ -138,33 +140,25 @@ impl<M: StateMachine> Replicated<M> {
         StateMachineError::Unavailable
     }
 
+    /// What this node knows of the Raft group.
+    pub(super) async fn status(&self) -> Option<GroupStatus> {
+        let find = |machine: &Machine| {
+            let group = machine.current_group(group_of(M::NAME));
+            machine.groups().find(|status| status.group == group)
+        };
+        self.node.query(find).await.ok()?
+    }
+
     /// The voter that leads the state machine. Only voters know it.
     pub async fn leader(&self) -> Option<NodeName> {
-        let leader = self
-            .node
-            .query(|machine| {
-                machine
-                    .groups()
-                    .find(|status| status.group == machine.current_group(group_of(M::NAME)))?
-                    .leader
-            })
-            .await
-            .ok()??;
+        let leader = self.status().await?.leader?;
         Some(self.node.view()?.member(leader)?.name.clone())
     }
 
     /// The voters that keep the state. It survives the failure of fewer than half of them. Only
     /// voters know them.
     pub async fn voters(&self) -> Vec<NodeName> {
-        let status = self
-            .node
-            .query(|machine| {
-                machine
-                    .groups()
-                    .find(|status| status.group == machine.current_group(group_of(M::NAME)))
-            })
-            .await;
-        let (Ok(Some(status)), Some(view)) = (status, self.node.view()) else {
+        let (Some(status), Some(view)) = (self.status().await, self.node.view()) else {
             return Vec::new();
         };
         status

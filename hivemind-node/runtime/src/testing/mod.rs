@@ -19,6 +19,9 @@
 //! # }
 //! ```
 //!
+//! As in production, the first node creates the cluster, and the others join with
+//! [tokens](TestClusterOptions::token). So a node that cannot vote may only read records.
+//!
 //! The cluster removes a failed voter only if another node can replace it. To test this, start more
 //! nodes than voters and make all of them eligible to vote with [`TestClusterOptions::configure`].
 
@@ -43,8 +46,8 @@ pub use options::{MAX_NODES, TestClusterOptions};
 use test_node::{NodeFactory, TestNode};
 
 use crate::NodeHandle;
+use crate::enroll::{JoinToken, JoinTokenRequest};
 use crate::node::{Node, NodeBuilder, NodeStartError};
-use hivemind_pki::CaError;
 
 /// The latest view of each running node, by node name. A node that is not a member yet is missing.
 pub type Views = BTreeMap<String, Arc<View>>;
@@ -59,9 +62,6 @@ pub enum TestClusterError {
     /// The temporary directory could not be created. Nothing runs.
     #[error("cannot create a temporary folder for the nodes' data: {0}; check TMPDIR")]
     Folder(#[from] std::io::Error),
-    /// The CA could not be created. Nothing runs.
-    #[error(transparent)]
-    Authority(#[from] CaError),
     /// A node did not start. The others are killed with the cluster.
     #[error("{name} did not start: {source}")]
     Start {
@@ -124,21 +124,9 @@ impl TestCluster {
             NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name")
         };
         cluster.add(name(1)).await?;
-        let mut others = JoinSet::new();
         for number in 2..=count {
-            let mut node = cluster.new_node(name(number), number <= cluster.options.voters);
-            let factory = cluster.factory.clone();
-            let changed = cluster.changed.clone();
-            others
-                .spawn(async move { factory.run(&mut node, false, &changed).await.map(|()| node) });
+            cluster.add(name(number)).await?;
         }
-        while let Some(started) = others.join_next().await {
-            // Pass a panic on to the test.
-            let node =
-                started.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))?;
-            cluster.nodes.insert(node.name.clone(), node);
-        }
-        cluster.set_seeds();
         let members = usize::from(count);
         let voters = odd_voters(usize::from(cluster.options.voters.min(count)));
         let is_complete = move |views: &Views| {
@@ -180,7 +168,7 @@ impl TestCluster {
             folder.path(),
             options.settings.clone(),
             options.configure.clone(),
-        )?;
+        );
         Ok(TestCluster {
             nodes: BTreeMap::new(),
             factory,
@@ -194,15 +182,51 @@ impl TestCluster {
     /// returns. The first node creates the cluster.
     ///
     /// # Errors
-    /// [`TestClusterError::Start`], also if a running node has this name.
+    /// [`TestClusterError::Start`], also if a running node has this name, or if its token does not
+    /// admit it. [`TestClusterError::Timeout`] if there is no quorum to create that token.
     pub async fn add(&mut self, name: NodeName) -> Result<(), TestClusterError> {
         let mut node = self.new_node(name, self.nodes.len() < usize::from(self.options.voters));
-        self.factory
-            .run(&mut node, self.nodes.is_empty(), &self.changed)
-            .await?;
+        let mut builder = self.factory.builder(&node, self.nodes.is_empty());
+        if !self.nodes.is_empty()
+            && let Some(needed) = builder.needed_token()
+        {
+            let mut request = self.options.token.clone().unwrap_or(needed.clone());
+            request.permissions.voter = needed.permissions.voter;
+            builder = builder.token(self.create_token(request).await?);
+        }
+        node.run(builder, &self.changed).await?;
         self.nodes.insert(node.name.clone(), node);
         self.set_seeds();
         Ok(())
+    }
+
+    /// Asks the running nodes in turn, because only a voter with a quorum succeeds.
+    async fn create_token(&self, request: JoinTokenRequest) -> Result<JoinToken, TestClusterError> {
+        let mut last_error = String::new();
+        let attempts = async {
+            loop {
+                for node in self.nodes.values().filter_map(|node| node.running.as_ref()) {
+                    if !node
+                        .view()
+                        .is_some_and(|view| view.cluster_state.is_voter(view.node))
+                    {
+                        continue;
+                    }
+                    match node.create_token(request.clone()).await {
+                        Ok(token) => return token,
+                        Err(error) => last_error = format!(": {error}"),
+                    }
+                }
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let bound = self.options.patience.max(DEFAULT_TIMEOUT);
+        let created = tokio::time::timeout(bound, attempts).await;
+        created.map_err(|_| TestClusterError::Timeout {
+            what: format!("a voter has created a join token{last_error}"),
+            bound,
+            nodes: self.describe(),
+        })
     }
 
     fn new_node(&self, name: NodeName, voter: bool) -> TestNode {
@@ -211,8 +235,8 @@ impl TestCluster {
         node
     }
 
-    /// The builder with which [`restart`](Self::restart) starts a node. With another directory and
-    /// address, it starts an impostor or a clone.
+    /// The builder with which [`restart`](Self::restart) starts a node. With a copy of the
+    /// directory and another address, it starts a clone.
     ///
     /// # Errors
     /// [`TestClusterError::NoSuchNode`].
@@ -366,9 +390,9 @@ impl TestCluster {
             Ok(()) | Err(TestClusterError::NotRunning(_)) => {}
             Err(error) => return Err(error),
         }
-        let factory = self.factory.clone();
+        let builder = self.builder(name)?;
         let changed = self.changed.clone();
-        factory.run(self.find_mut(name)?, false, &changed).await
+        self.find_mut(name)?.run(builder, &changed).await
     }
 
     /// Drops all traffic between these nodes and all others, as a network partition would. A

@@ -9,6 +9,7 @@ use hivemind_core::settings::Settings;
 
 use super::test_node::ConfigureNode;
 use super::{TestCluster, TestClusterError};
+use crate::enroll::JoinTokenRequest;
 use crate::node::NodeBuilder;
 
 /// The largest test cluster. With more nodes, the processor limits the cluster, not the protocol.
@@ -56,6 +57,7 @@ pub struct TestClusterOptions {
     pub(super) voters: u16,
     pub(super) settings: Settings,
     pub(super) patience: Duration,
+    pub(super) token: Option<JoinTokenRequest>,
     pub(super) configure: Arc<ConfigureNode>,
 }
 
@@ -67,6 +69,7 @@ impl TestClusterOptions {
             voters: 3,
             settings: Settings::one_machine(),
             patience: DEFAULT_TIMEOUT,
+            token: None,
             configure: Arc::new(|_, node| node),
         }
     }
@@ -95,8 +98,17 @@ impl TestClusterOptions {
         self
     }
 
+    /// What the join tokens of all nodes but the first permit. Use the request of your production
+    /// cluster; [`voters`](Self::voters) decides which nodes may vote. Default:
+    /// [`JoinTokenRequest::for_hosts`], with the roles that a node has at its first start.
+    #[must_use]
+    pub fn token(mut self, request: JoinTokenRequest) -> Self {
+        self.token = Some(request);
+        self
+    }
+
     /// Changes the builder of each node, for example to add roles. Called with the node's name at
-    /// every start. Name, storage, certificate, address and seeds are set already.
+    /// every start. Name, storage, address and seeds are set already.
     #[must_use]
     pub fn configure(
         mut self,
@@ -119,7 +131,7 @@ impl TestClusterOptions {
     /// of nodes is ignored.
     ///
     /// # Errors
-    /// [`TestClusterError::Folder`], [`TestClusterError::Authority`].
+    /// [`TestClusterError::Folder`].
     pub fn without_nodes(mut self) -> Result<TestCluster, TestClusterError> {
         self.settings.control.voters = Some(usize::from(self.voters));
         TestCluster::empty(self)

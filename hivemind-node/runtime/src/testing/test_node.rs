@@ -5,26 +5,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-use hivemind_core::ids::{ClusterId, NodeName};
+use hivemind_core::ids::NodeName;
 use hivemind_core::settings::Settings;
-use hivemind_pki::{CaError, CertificateAuthority};
 use tokio::sync::watch;
 
 use super::TestClusterError;
 use crate::node::{Node, NodeBuilder};
 
-/// Every test cluster has the same id. Each has its own CA, so nodes of different clusters reject
-/// each other.
-const CLUSTER: ClusterId = ClusterId(0x7e57);
-
 /// Changes the builder of a node before it starts.
 pub(super) type ConfigureNode = dyn Fn(&NodeName, NodeBuilder) -> NodeBuilder + Send + Sync;
 
 /// Starts the nodes of one cluster with their common settings.
-#[derive(Clone)]
 pub(super) struct NodeFactory {
     folder: PathBuf,
-    authority: Arc<CertificateAuthority>,
     address: IpAddr,
     settings: Settings,
     configure: Arc<ConfigureNode>,
@@ -42,19 +35,13 @@ pub(super) struct TestNode {
 }
 
 impl NodeFactory {
-    pub(super) fn new(
-        folder: &Path,
-        settings: Settings,
-        configure: Arc<ConfigureNode>,
-    ) -> Result<Self, CaError> {
-        let authority = Arc::new(CertificateAuthority::new(CLUSTER)?);
-        Ok(NodeFactory {
+    pub(super) fn new(folder: &Path, settings: Settings, configure: Arc<ConfigureNode>) -> Self {
+        NodeFactory {
             folder: folder.to_owned(),
-            authority,
             address: unique_loopback_address(),
             settings,
             configure,
-        })
+        }
     }
 
     pub(super) fn node(&self, name: NodeName, voter: bool) -> TestNode {
@@ -69,34 +56,30 @@ impl NodeFactory {
         }
     }
 
-    pub(super) fn builder(&self, node: &TestNode, bootstrap: bool) -> NodeBuilder {
-        let builder = Node::builder(node.name.clone())
-            .data_dir(&node.folder)
-            .certificate_authority(Arc::clone(&self.authority))
+    pub(super) fn builder(&self, node: &TestNode, creates_cluster: bool) -> NodeBuilder {
+        let builder = if creates_cluster {
+            Node::create(node.name.as_str(), &node.folder)
+        } else {
+            Node::join(node.name.as_str(), &node.folder).voter(node.voter)
+        };
+        let builder = builder
             .listen(node.listen)
             .seeds(node.seeds.clone())
-            .voter(node.voter)
             .settings(self.settings.clone());
-        (self.configure)(
-            &node.name,
-            if bootstrap {
-                builder.bootstrap()
-            } else {
-                builder
-            },
-        )
+        (self.configure)(&node.name, builder)
     }
+}
 
-    /// Starts a node. Notifies `changed` of each change of its view.
+impl TestNode {
+    /// Starts the node. Notifies `changed` of each change of its view.
     pub(super) async fn run(
-        &self,
-        node: &mut TestNode,
-        bootstrap: bool,
+        &mut self,
+        builder: NodeBuilder,
         changed: &watch::Sender<()>,
     ) -> Result<(), TestClusterError> {
-        let started = self.builder(node, bootstrap).start().await;
+        let started = builder.start().await;
         let started = started.map_err(|source| TestClusterError::Start {
-            name: node.name.clone(),
+            name: self.name.clone(),
             source,
         })?;
         let mut views = started.handle().clone();
@@ -108,8 +91,8 @@ impl NodeFactory {
             }
             changed.send_replace(());
         });
-        node.listen = started.local_addr();
-        node.running = Some(started);
+        self.listen = started.local_addr();
+        self.running = Some(started);
         Ok(())
     }
 }

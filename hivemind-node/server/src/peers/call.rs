@@ -71,7 +71,7 @@ pub(super) fn describe_peer(node: &NodeHandle, peer: SocketAddr) -> String {
     let address = SocketAddr::new(peer.ip().to_canonical(), peer.port());
     let named = node.view().and_then(|view| {
         let member = view
-            .members()
+            .known_members()
             .find(|member| member.addresses.contains(&address))?;
         Some(format!("{} at {address}", member.name))
     });

@@ -80,7 +80,7 @@ fn silent_hosts(
 
 fn silent_proxies(view: &View) -> Vec<(&MemberInfo, IpAddr)> {
     let is_taken = |ip: IpAddr| {
-        view.members().any(|other| {
+        view.known_members().any(|other| {
             other.addresses.iter().any(|address| address.ip() == ip) && runs(view, other)
         })
     };

@@ -43,7 +43,7 @@ pub(crate) fn responders(responder: Responder, view: &View) -> Vec<&MemberInfo> 
     let is_offline = is_aboard && home_voter.is_none() && view.condition.degraded;
     let is_near = |member: &MemberInfo| site.is_some() && member.site() == site;
     let in_reach = || {
-        view.members()
+        view.known_members()
             .filter(|member| is_near(member) || !(is_offline || member.is_aboard()))
     };
     let has_observer = in_reach().any(is_observer);

@@ -17,6 +17,7 @@ use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::ephemeral::refuse_votes;
 use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::enroll::role_permissions;
 use tokio::time::timeout_at;
 
 use super::changes::{
@@ -25,7 +26,7 @@ use super::changes::{
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
-use super::security::tokens::{reject_duplicate_roles, role_permissions};
+use super::security::tokens::reject_duplicate_roles;
 use crate::api_error::ApiError;
 use crate::conversions::state;
 use crate::operation::handler::WithQuery;

@@ -135,7 +135,7 @@ fn members_without<'a>(
     view: &'a View,
     feature: &'a FeatureName,
 ) -> impl Iterator<Item = &'a hivemind_core::ids::NodeName> {
-    view.members()
+    view.known_members()
         .filter(|member| !member.features.contains(feature))
         .map(|member| &member.name)
 }

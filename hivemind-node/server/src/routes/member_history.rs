@@ -29,7 +29,7 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
         .ok()
         .and_then(|name| view.member_by_name(&name));
     let member = member.or_else(|| {
-        view.members()
+        view.known_members()
             .find(|member| member.node.to_string() == name_or_id)
     });
     let name = member.map_or(name_or_id, |member| member.name.as_str());

@@ -69,7 +69,7 @@ async fn members(request: &RequestContext, query: &ListQuery) -> Result<Response
         return list_stream::start(request, query, view, kind);
     }
     let mut members: Vec<(String, &MemberInfo)> = view
-        .members()
+        .known_members()
         .map(|member| (member.name.to_string(), member))
         .collect();
     members.sort_unstable_by(|a, b| a.0.cmp(&b.0));

@@ -193,7 +193,10 @@ impl Orderer {
         let thumbprint = table.thumbprint();
         let mut running = 0;
         let mut responding = 0;
-        for member in view.members().filter(|one| is_running_proxy(one, view)) {
+        for member in view
+            .known_members()
+            .filter(|one| is_running_proxy(one, view))
+        {
             running += 1;
             if let Some(proxy) = table.proxies.get(member.name.as_str())
                 && proxy.demand.thumbprint.as_ref() == thumbprint

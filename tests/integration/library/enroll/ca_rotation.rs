@@ -218,7 +218,7 @@ async fn a_ca_rotation_under_load_refuses_no_connection() {
     let retired = three.cluster.voter.handle().retire_former_ca(true).await;
     assert!(matches!(retired, Outcome::Committed { .. }), "{retired:?}");
     let new = three.cluster.token(admit_hosts(), 1).await;
-    assert_eq!(new.ca_fingerprint(), fingerprint);
+    assert_eq!(new.ca_fingerprint(), Some(fingerprint));
     let late = tempfile::tempdir().unwrap();
     let latest = host(late.path(), "late", &new).await;
     for (node, _) in three

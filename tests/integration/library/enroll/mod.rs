@@ -158,7 +158,7 @@ async fn each_invalid_enrollment_has_its_own_error() {
         "{refused:?}"
     );
 
-    let made_up = JoinToken::generate(token.ca_fingerprint(), token.addresses());
+    let made_up = JoinToken::generate(token.ca_fingerprint().unwrap(), token.addresses());
     let refused = enroll(
         folder.path(),
         &made_up,

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use hivemind_client::internal::Requests as _;
-use hivemind_core::ids::{NodeName, Position, Seq};
+use hivemind_core::ids::{ClusterId, NodeName, Position, Seq};
 use hivemind_core::machine::{HaltReason, Status};
 use hivemind_core::settings::Settings;
 use hivemind_core::wire::command::Outcome;
@@ -17,6 +17,7 @@ use hivemind_core::wire::host_config::Section;
 use hivemind_node::client::Consistency;
 use hivemind_node::testing::{TestCluster, TestClusterOptions};
 use hivemind_node::{NodeBuilder, NodeHandle, StopReason};
+use hivemind_pki::CertificateAuthority;
 use hivemind_records::{Page, Written, requests};
 use hivemind_sim::roles::{DirectoryRole, PublisherRole, RegionRole};
 use tempfile::TempDir;
@@ -153,10 +154,14 @@ impl ClusterHarness for RealCluster {
         let specs = Arc::<Mutex<Specs>>::default();
         let folders = folder.path().to_owned();
         let current_specs = Arc::clone(&specs);
+        // As in the simulator, each node with a certificate may join.
+        let authority = CertificateAuthority::new(ClusterId(1)).expect("a CA can be created");
+        let authority = Arc::new(authority);
         let configure = move |name: &NodeName, builder: NodeBuilder| {
             let (NodeSpec { kind, sections, .. }, seed) =
                 current_specs.lock().expect("no thread has panicked")[name.as_str()].clone();
             let builder = builder
+                .certificate_authority(Arc::clone(&authority))
                 .data_dir(folders.join(name.as_str()))
                 .voter(kind == NodeKind::Voter);
             let builder = if let Some(seed) = seed {

@@ -223,6 +223,7 @@ impl World {
         let bootstrap = ClusterBootstrap {
             cluster: ClusterId(rng.next()),
             tag: rng.next(),
+            admissions: None,
         };
         let mut settings = options.settings;
         settings.control.recovery_key = Some(recovery::recovery_key(options.seed).public());

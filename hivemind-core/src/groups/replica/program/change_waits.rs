@@ -46,6 +46,11 @@ impl StateMark {
         codec::encode(&with_prefix(&seen))
     }
 
+    /// The time of that command, by the clock of its leader.
+    pub fn time(&self) -> Timestamp {
+        self.time
+    }
+
     /// `None` if the reader lacks the permission, or the voter knows no such query.
     pub fn of_answer(answer: &[u8]) -> Option<StateMark> {
         without_prefix(answer)

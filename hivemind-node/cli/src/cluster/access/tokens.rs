@@ -13,12 +13,16 @@ use hivemind_core::role::RoleDescriptor;
 use hivemind_core::wire::access::Label;
 use hivemind_core::wire::command::MAX_TOKEN_TTL;
 use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, MAX_FORGET_AFTER, MIN_FORGET_AFTER};
-use hivemind_core::wire::grants::Grant;
+use hivemind_core::wire::grants::{Grant, Grants};
 use hivemind_core::wire::region::RegionName;
 use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::ROLES;
-use hivemind_daemon::roles::{DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE, VOTER_ROLE};
+use hivemind_daemon::roles::{
+    DEFAULT_TOKEN_ROLES, DNS_PORT, DNS_ROLE, HOST_ROLE, VOTER_ROLE, specs,
+};
 use hivemind_daemon::settings_file::format_duration;
+use hivemind_runtime::JoinTokenRequest;
+use hivemind_runtime::enroll::{JoinToken, MAX_FOUNDERS, role_permissions};
 use hivemind_sections::spelling::closest_match;
 
 use super::id_prefix::{Purpose, find_by_prefix, short_id};
@@ -33,13 +37,15 @@ use crate::system_clock::wall_time;
 use crate::terminal::printer::Printer;
 
 const DEFAULT_LABEL: &str = "join";
+/// One template serves a whole fleet.
+const DEFAULT_BOOTSTRAP_USES: u32 = 100;
 
 /// Subcommands of `hivemind token`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum TokenSubcommand {
     /// Create a join token and print it. It cannot be shown again
     #[command(
-        after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10\n  hivemind token create --ephemeral --ttl 90d --uses 100"
+        after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10\n  hivemind token create --ephemeral --ttl 90d --uses 100\n  hivemind token create --bootstrap 3"
     )]
     Create(TokenArgs),
     /// List the join tokens, without their secrets
@@ -84,9 +90,19 @@ pub struct TokenArgs {
     /// Time until the token expires, from 1s to 366d
     #[arg(long, value_name = "TIME", default_value = "1h", value_parser = parse_token_ttl)]
     pub ttl: Duration,
-    /// Number of nodes that can join with the token. With --ephemeral: at a time
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
-    pub uses: u32,
+    /// Number of nodes that can join with the token. With --ephemeral: at a time. Default: 1, or
+    /// 100 with --bootstrap
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    pub uses: Option<u32>,
+    /// Create a token that founds a new cluster, whose voters are the N `seeds`. It needs no
+    /// daemon. The other options apply to all further nodes, and --ttl counts from the founding
+    #[arg(
+        long,
+        value_name = "N",
+        conflicts_with_all = ["voter", "ephemeral", "site"],
+        value_parser = clap::value_parser!(u8).range(1..=i64::from(MAX_FOUNDERS)),
+    )]
+    pub bootstrap: Option<u8>,
     /// Allow the nodes to become voters
     #[arg(long)]
     pub voter: bool,
@@ -107,10 +123,16 @@ pub struct TokenArgs {
 }
 
 pub(crate) async fn run(
-    client: &ApiClient,
+    client: impl FnOnce() -> Result<ApiClient, CliError>,
     subcommand: &TokenSubcommand,
     printer: &Printer,
 ) -> Result<(), CliError> {
+    if let TokenSubcommand::Create(args) = subcommand
+        && let Some(voters) = args.bootstrap
+    {
+        return create_for_bootstrap(voters, args, printer);
+    }
+    let client = &client()?;
     match subcommand {
         TokenSubcommand::Create(args) => create(client, args, printer).await,
         TokenSubcommand::List => printer
@@ -125,38 +147,90 @@ pub(crate) async fn run(
     }
 }
 
-async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Result<(), CliError> {
-    let mut roles: Vec<String> = args.roles.iter().map(ToString::to_string).collect();
-    let regions = || args.regions.iter().map(|region| region.role().to_string());
-    let is_builtin =
-        |role: &String| RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some();
-    let join_command = roles.iter().all(is_builtin).then(|| {
-        join_command(
-            &roles.iter().cloned().chain(regions()).collect::<Vec<_>>(),
-            args.voter,
-        )
-    });
-    if roles.is_empty() {
-        roles = if args.voter {
-            vec![VOTER_ROLE.to_owned()]
-        } else {
-            DEFAULT_TOKEN_ROLES.map(str::to_owned).to_vec()
+fn is_builtin(role: &str) -> bool {
+    RoleDescriptor::find(ROLES, role).is_some() || region_of(role).is_some()
+}
+
+impl TokenArgs {
+    /// The roles that the options name, with those for regions.
+    fn named_roles(&self) -> Vec<String> {
+        let regions = self.regions.iter().map(|region| region.role().to_string());
+        let roles = self.roles.iter().map(ToString::to_string);
+        roles.chain(regions).collect()
+    }
+
+    /// The roles that the token admits.
+    fn admitted_roles(&self) -> Result<Vec<String>, CliError> {
+        let defaults: &[&str] = match (self.roles.is_empty(), self.voter) {
+            (true, true) => &[VOTER_ROLE],
+            (true, false) => &DEFAULT_TOKEN_ROLES,
+            (false, _) => &[],
         };
+        let defaults = defaults.iter().map(ToString::to_string);
+        let roles: Vec<String> = defaults.chain(self.named_roles()).collect();
+        if let Some(duplicate) = roles
+            .iter()
+            .enumerate()
+            .find_map(|(index, role)| roles[..index].contains(role).then_some(role))
+        {
+            return Err(CliError::Usage(format!(
+                "--roles: `{duplicate}` is given twice"
+            )));
+        }
+        let limits_kinds = self.publishes.is_some() || self.subscribes.is_some();
+        if limits_kinds && roles.iter().all(|role| is_builtin(role)) {
+            let message = "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
+            return Err(CliError::Usage(message.to_owned()));
+        }
+        Ok(roles)
     }
-    roles.extend(regions());
-    if let Some(duplicate) = roles
+}
+
+/// Prints a token for a cluster that does not exist yet.
+fn create_for_bootstrap(voters: u8, args: &TokenArgs, printer: &Printer) -> Result<(), CliError> {
+    let usage = |error: &dyn std::error::Error| CliError::Usage(error.to_string());
+    let uses = args.uses.unwrap_or(DEFAULT_BOOTSTRAP_USES);
+    let mut hosts = JoinTokenRequest::for_hosts(uses);
+    hosts.label = args.label.clone();
+    hosts.ttl = args.ttl;
+    hosts.permissions.roles.clear();
+    for role in args.admitted_roles()? {
+        hosts.permissions.roles.push(role_permissions(
+            &specs(),
+            SectionKind::new(&role).map_err(|error| usage(&error))?,
+            args.publishes.as_deref(),
+            args.subscribes.as_deref(),
+        ));
+    }
+    if !args.grants.is_empty() {
+        hosts.permissions.grants =
+            Grants::new(args.grants.clone()).map_err(|error| usage(&error))?;
+    }
+    let token = JoinToken::bootstrap(voters, hosts).map_err(|error| usage(&error))?;
+    let token = NewToken {
+        id: token.id().to_string(),
+        token: token.line(),
+    };
+    printer.secret(&token, |token| format!("{}\n", token.token))?;
+    printer.note(&format!(
+        "the token founds one cluster when {voters} hosts run that have it in \
+         /etc/hivemind/join-token, and list each other in `seeds`. Until then, whoever has it can \
+         become a voter"
+    ));
+    printer.note(&format!(
+        "it then admits {uses} more nodes within {}, which cannot vote",
+        format_duration(args.ttl)
+    ));
+    Ok(())
+}
+
+async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Result<(), CliError> {
+    let roles = args.admitted_roles()?;
+    let join_command = roles
         .iter()
-        .enumerate()
-        .find_map(|(index, role)| roles[..index].contains(role).then_some(role))
-    {
-        return Err(CliError::Usage(format!(
-            "--roles: `{duplicate}` is given twice"
-        )));
-    }
-    if (args.publishes.is_some() || args.subscribes.is_some()) && roles.iter().all(is_builtin) {
-        let message = "--publishes and --subscribes only apply to roles of other programs; the section kinds of hivemind's own roles are fixed";
-        return Err(CliError::Usage(message.to_owned()));
-    }
+        .all(|role| is_builtin(role))
+        .then(|| join_command(&args.named_roles(), args.voter));
+    let uses = args.uses.unwrap_or(1);
     let mut warnings = unknown_role_warnings(client, &roles, "create another token").await?;
     warnings.extend(new_site_warning(client, args.site.as_ref(), "create another token").await?);
     let kinds = |kinds: &Option<Vec<SectionKind>>| {
@@ -173,17 +247,17 @@ async fn create(client: &ApiClient, args: &TokenArgs, printer: &Printer) -> Resu
         grants: Some(args.grants.iter().map(ToString::to_string).collect())
             .filter(|grants: &Vec<_>| !grants.is_empty()),
         ttl_s: whole_seconds(args.ttl),
-        uses: args.uses,
+        uses,
         ephemeral: args.ephemeral,
         forget_after_s: args.forget_after.map(whole_seconds),
         site: args.site.as_ref().map(ToString::to_string),
     };
     let token: NewToken = client.post("/api/v1/tokens", &body).await?;
     printer.secret(&token, |token| format!("{}\n", token.token))?;
-    let nodes = if args.uses == 1 {
+    let nodes = if uses == 1 {
         "one node".to_owned()
     } else {
-        format!("{} nodes", args.uses)
+        format!("{uses} nodes")
     };
     let at_a_time = if args.ephemeral { " at a time" } else { "" };
     printer.note(&format!(

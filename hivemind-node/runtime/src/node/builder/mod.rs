@@ -26,7 +26,7 @@ use super::Node;
 use super::error::NodeStartError;
 use super::identity_setup::{FirstCertificate, IdentitySource, StorageLocation};
 use crate::commands::Commands;
-use crate::enroll::JoinToken;
+use crate::enroll::{JoinToken, JoinTokenRequest};
 use crate::event_queue::DEFAULT_MAX_BYTES;
 use crate::seeds::{DEFAULT_PORT, Seed};
 use crate::state_machine::{Installation, StateMachine};
@@ -39,7 +39,7 @@ use crate::table_copies::CopyPrefixes;
 /// | first certificate | [`token_file`](Self::token_file) or [`token`](Self::token) |
 /// | what the node publishes | [`offers`](Self::offers), [`publishes`](Self::publishes) |
 /// | what it does with the data of others | [`role`](Self::role), [`keep_silent_instances`](Self::keep_silent_instances) |
-/// | what others may run on it | [`commands`](Self::commands) |
+/// | what others may run on it | `commands`, with the cargo feature of that name |
 /// | network | [`listen`](Self::listen), [`advertise`](Self::advertise), [`site`](Self::site), [`behind_nat`](Self::behind_nat), [`seeds`](Self::seeds) |
 /// | data of the cluster | [`voter`](Self::voter), [`region`](Self::region), [`state_machine`](Self::state_machine) |
 /// | without a link | [`max_queue_size`](Self::max_queue_size), [`copy_prefixes`](Self::copy_prefixes), [`remote_services`](Self::remote_services) |
@@ -59,7 +59,8 @@ pub struct NodeBuilder {
     /// Whether the node creates a cluster and its CA, unless it has a certificate.
     is_founder: bool,
     seeds: Vec<Seed>,
-    voter: bool,
+    /// `None`: only if it is a seed that has founded the cluster with a bootstrap token.
+    voter: Option<bool>,
     certify_addresses: bool,
     retries_roles: bool,
     offers: Vec<Service>,
@@ -112,7 +113,7 @@ impl NodeBuilder {
             bootstrap: false,
             is_founder: false,
             seeds: Vec::new(),
-            voter: false,
+            voter: None,
             certify_addresses: false,
             retries_roles: false,
             offers: Vec::new(),
@@ -149,6 +150,23 @@ impl NodeBuilder {
             ..self
         }
         .bootstrap()
+    }
+
+    /// A token that admits this node as it is configured, with the default grants. `None` if it has
+    /// another source of its certificate.
+    pub(crate) fn needed_token(&self) -> Option<JoinTokenRequest> {
+        let IdentitySource::DataFolder(FirstCertificate::None) = self.identity else {
+            return None;
+        };
+        let mut request = JoinTokenRequest::for_hosts(1);
+        request.permissions.voter = self.voter == Some(true);
+        for role in self.roles.iter().map(InstalledRole::spec) {
+            let admitted = &request.permissions.roles;
+            if admitted.iter().all(|other| other.name != role.name) {
+                request = request.with_role(role);
+            }
+        }
+        Some(request)
     }
 
     /// Joins the cluster with the token in this file, which `hivemind token create` printed. The
@@ -190,8 +208,9 @@ impl NodeBuilder {
         self
     }
 
-    /// The commands that others may [run](crate::runs) on this node, and its labels. The node needs
+    /// The commands that others may run on this node, and its labels. The node needs
     /// a data directory for that. Default: none.
+    #[cfg(feature = "commands")]
     pub fn commands(mut self, commands: Commands) -> Self {
         self.commands = commands;
         self
@@ -238,15 +257,19 @@ impl NodeBuilder {
     /// Addresses or DNS names of members through which the node joins, besides those in its join
     /// token. It resolves the names repeatedly until it is a member. A name that does not resolve
     /// does not delay the start.
+    ///
+    /// With a [bootstrap token](JoinToken::bootstrap), they are the first voters, and the first
+    /// start waits up to two minutes until all of them run.
     pub fn seeds<S: Into<Seed>>(mut self, seeds: impl IntoIterator<Item = S>) -> Self {
         self.seeds = seeds.into_iter().map(Into::into).collect();
         self
     }
 
     /// Whether the node may become a voter. It then also keeps the key of the certificate
-    /// authority, so trust its machine. Default: no.
+    /// authority, so trust its machine. Default: only the seeds of a
+    /// [bootstrap token](JoinToken::bootstrap).
     pub fn voter(mut self, eligible: bool) -> Self {
-        self.voter = eligible;
+        self.voter = Some(eligible);
         self
     }
 
@@ -380,7 +403,7 @@ impl NodeBuilder {
     /// node as its first voter. Has no effect if the node has data, so a restart may set it again.
     pub fn bootstrap(mut self) -> Self {
         self.bootstrap = true;
-        self.voter = true;
+        self.voter = Some(true);
         self
     }
 

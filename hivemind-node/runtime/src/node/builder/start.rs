@@ -19,7 +19,7 @@ use hivemind_core::ids::{ClusterId, NodeId, NodeName, PublicKey};
 use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
 use hivemind_core::role::InstalledRole;
 use hivemind_core::storage::RecoveredState;
-use hivemind_core::wire::access::AdmissionPolicy;
+use hivemind_core::wire::access::{AdmissionPolicy, FirstAdmissions};
 use hivemind_core::wire::member_info::RoleSpec;
 use hivemind_core::wire::site::Location;
 use hivemind_core::{Source, SourceState};
@@ -33,6 +33,7 @@ use tokio::runtime::Handle;
 use super::{InvalidName, NodeBuilder};
 use crate::announcements::Announcements;
 use crate::driver::{Driver, DriverError};
+use crate::enroll::bootstrap::Promise;
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::event_queue::EventQueue;
 use crate::handle::NodePublishError;
@@ -43,7 +44,7 @@ use crate::node::advertised_address::{
 use crate::node::disk_monitor::DiskMonitor;
 use crate::node::error::NodeStartError;
 use crate::node::identity_setup::{
-    FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster,
+    Applicant, FirstCertificate, IdentitySource, PreparedIdentity, StorageLocation, check_cluster,
     open_storage, prepare_identity, site_of_token,
 };
 use crate::node::other_instance;
@@ -71,6 +72,8 @@ struct Profile {
     identity: NodeIdentity,
     ca_keys: Option<Arc<CaKeyStore>>,
     first_voters: Vec<PublicKey>,
+    /// Only on the seed that creates the cluster of a bootstrap token.
+    admissions: Option<FirstAdmissions>,
     is_ephemeral: bool,
     /// Whether it joins a cluster for the first time.
     is_new_host: bool,
@@ -94,7 +97,7 @@ impl NodeBuilder {
                 .map_err(NodeStartError::StateMachineName)?,
         );
 
-        if self.is_founder {
+        if self.is_founder && !matches!(self.identity, IdentitySource::CertificateAuthority(_)) {
             self.prepare_new_cluster()?;
         }
         self.refuse_second_cluster(&location).await?;
@@ -208,7 +211,7 @@ impl NodeBuilder {
         if !self.is_aboard() {
             self.remote_services = RemoteServices::default();
         }
-        if self.is_aboard() && self.voter {
+        if self.is_aboard() && self.voter == Some(true) {
             return Err(StartError::VoterBehindNat.into());
         }
         Ok(())
@@ -236,16 +239,22 @@ impl NodeBuilder {
         };
         let (storage, recovered, key) = open_storage(location, &source).await?;
         let specs: Vec<RoleSpec> = self.roles.iter().map(|role| role.spec().clone()).collect();
-        let prepared = prepare_identity(
-            source,
-            &key,
-            &name,
-            folder.as_ref(),
-            &specs,
-            self.voter,
-            &self.seeds,
-        )
-        .await?;
+        let applicant = Applicant {
+            name: &name,
+            folder: folder.as_ref(),
+            is_new: recovered.identity.is_none(),
+            roles: &specs,
+            voter: self.voter == Some(true),
+            listen: self.listen,
+            seeds: &self.seeds,
+        };
+        let prepared = prepare_identity(source, &key, &applicant).await?;
+        let promise = folder.as_deref().map(Promise::load).transpose()?.flatten();
+        self.voter.get_or_insert(promise.is_some());
+        let admissions = promise.and_then(|promise| promise.admissions);
+        if admissions.is_some() {
+            self.settings.control.admission = AdmissionPolicy::Enrolled;
+        }
         let PreparedIdentity {
             identity,
             ca_keys,
@@ -274,6 +283,7 @@ impl NodeBuilder {
             identity,
             ca_keys,
             first_voters: first_voters.keys,
+            admissions,
             is_ephemeral,
             is_new_host,
             reads_services,
@@ -287,12 +297,14 @@ impl NodeBuilder {
     fn cluster_bootstrap(&self, profile: &Profile) -> Option<ClusterBootstrap> {
         // A node that a token has admitted must not start a second cluster under the same id.
         let was_enrolled = !profile.first_voters.is_empty();
-        if !self.bootstrap || (self.is_founder && was_enrolled) {
+        let creates = self.bootstrap || profile.admissions.is_some();
+        if !creates || (self.is_founder && was_enrolled) {
             return None;
         }
         Some(ClusterBootstrap {
             cluster: profile.cluster,
             tag: u64::from_be_bytes(random_bytes()),
+            admissions: profile.admissions.clone(),
         })
     }
 
@@ -360,7 +372,7 @@ impl NodeBuilder {
             },
             roles: mem::take(&mut self.roles),
             groups: mem::take(&mut self.groups),
-            voter_eligible: self.voter,
+            voter_eligible: self.voter == Some(true),
             seeds: self.seeds.iter().filter_map(Seed::address).collect(),
             awaits_seeds: self.seeds.iter().any(|seed| seed.address().is_none()),
             first_voters: profile.first_voters.clone(),

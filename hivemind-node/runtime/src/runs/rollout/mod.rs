@@ -45,7 +45,6 @@ mod turn;
 pub(super) use boot::Systemd;
 pub use boot::forbid_reboots;
 pub(super) use context::Halt;
-pub(super) use instances::idle_services;
 pub(super) use link::DaemonLink;
 pub(super) use own_host::answer_reboots;
 pub(super) use own_service::answer_rollouts;

@@ -18,11 +18,12 @@ use tokio::time::{Instant, timeout};
 
 use super::connections::count_connections;
 use super::host_drain::{HostDrain, own_member};
-use super::instances::{change_services, instance_state, read_services};
+use super::instances::{change_services, read_services};
 use super::other_turns::progress;
 use super::own_service::change_pause;
 use super::readers::{HostQuery, Readers};
 use crate::NodeHandle;
+use crate::host_description::instance_states::instance_state;
 use crate::rollout_messages::{
     Action, CheckResult, Details, InstanceState, PROXY_INSTANCE, RolloutReply, RolloutRequest,
     ServiceState,

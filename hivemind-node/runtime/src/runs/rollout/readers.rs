@@ -219,7 +219,7 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
     };
     let is_in_reach = |member: &&MemberInfo| member.site() == view.site() || !member.is_aboard();
     let mut readers: Vec<&MemberInfo> = view
-        .members()
+        .known_members()
         .filter(reads_services)
         .filter(is_in_reach)
         .collect();

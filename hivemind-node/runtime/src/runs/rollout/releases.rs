@@ -20,10 +20,11 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 
-use super::instances::{Selection, change_services, instance_state, is_host_drained};
+use super::instances::{Selection, change_services, is_host_drained};
 use super::left_drains::LeftDrains;
 use super::other_turns::{change_turn, progress};
 use crate::NodeHandle;
+use crate::host_description::instance_states::instance_state;
 use crate::rollout_messages::{CheckResult, advice};
 
 /// For this time after a resume, the checks run often. Their own interval may be an hour.

@@ -140,7 +140,7 @@ fn down_hosts(cluster: &ClusterMetrics) -> Limited<DownHost> {
         .values()
         .map(|host| &*host.member);
     let unreachable = view
-        .members()
+        .known_members()
         .filter(|member| state(view, member.node) == MemberState::Unreachable);
     let by_name: BTreeMap<_, _> = absent
         .chain(unreachable)

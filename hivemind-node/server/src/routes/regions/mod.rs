@@ -231,7 +231,7 @@ pub(super) fn created_region(view: &View, region: &RegionInfo) -> Region {
 
 fn with_voters(view: &View, region: &RegionInfo, is_voter: impl Fn(NodeId) -> bool) -> Region {
     let taking_part = view
-        .members()
+        .known_members()
         .map(|member| member.node)
         .filter(|node| view.cluster_state.takes_part(*node, &region.name));
     let hosts = taking_part

@@ -8,16 +8,15 @@ use hivemind_api::model::{
 };
 use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
-use hivemind_core::role::RoleSpec;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
 use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::ephemeral::{DEFAULT_FORGET_AFTER, check_ephemeral_token};
 use hivemind_core::wire::grants::Grants;
-use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::JoinTokenRequest;
 use hivemind_runtime::enroll::JoinToken;
+use hivemind_runtime::enroll::role_permissions;
 use tokio::time::timeout_at;
 
 use crate::api_error::ApiError;
@@ -241,34 +240,6 @@ pub(crate) fn reject_duplicate_roles(roles: &[String]) -> Result<(), ApiError> {
         )));
     }
     Ok(())
-}
-
-/// The permissions of a role in a join token. `publishes` and `subscribes` limit roles that are not
-/// in `known`; `None` allows all kinds.
-pub(crate) fn role_permissions(
-    known: &[RoleSpec],
-    name: SectionKind,
-    publishes: Option<&[SectionKind]>,
-    subscribes: Option<&[SectionKind]>,
-) -> RolePermissions {
-    let region = RegionName::of_role(&name).map(|region| RoleSpec::new(region.role().as_str()));
-    match known
-        .iter()
-        .find(|role| role.name == name)
-        .or(region.as_ref())
-    {
-        Some(known) => RolePermissions {
-            // Later versions publish more kinds, and an upgraded host must not need a new token.
-            publishes: known.publishes.is_empty().then(Vec::new),
-            subscribes: Some(known.subscribes.clone()),
-            name,
-        },
-        None => RolePermissions {
-            name,
-            publishes: publishes.map(<[_]>::to_vec),
-            subscribes: subscribes.map(<[_]>::to_vec),
-        },
-    }
 }
 
 async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {

@@ -16,8 +16,8 @@ use hivemind_types::keys::Keys;
 use hivemind_types::member_watch;
 use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::{
-    AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, Label, MAX_ENROLLED, MAX_TOKENS,
-    NodePermissions, SignedEnrollment, Token,
+    AdmissionChange, AdmissionPolicy, Enrollment, EnrollmentInfo, FirstAdmissions, Label,
+    MAX_ENROLLED, MAX_TOKENS, NodePermissions, SignedEnrollment, Token,
 };
 use hivemind_types::wire::command::{Refusal, check_token};
 use hivemind_types::wire::ephemeral::{check_ephemeral_token, refuse_votes};
@@ -107,6 +107,30 @@ impl AdmissionState {
             gone_hosts: GoneHosts::default(),
             ended_tokens: BoundedMap::default(),
         }
+    }
+
+    /// Adds the other founders and the bootstrap token to a new cluster.
+    pub(in crate::control) fn admit_first(&mut self, first: &FirstAdmissions, now: Timestamp) {
+        for (key, name) in &first.founders {
+            let info = EnrollmentInfo {
+                name: name.clone(),
+                permissions: NodePermissions::default(),
+                token: None,
+                first_joined: None,
+                last_seen: now,
+            };
+            self.enrolled_keys.insert(*key, info);
+        }
+        let token = NewToken {
+            id: first.token,
+            label: &first.terms.label,
+            permissions: &first.terms.permissions,
+            ttl: first.terms.ttl,
+            uses: first.terms.uses,
+            forget_after: None,
+        };
+        self.create_token(token, now)
+            .expect("the terms are checked when a bootstrap token is created or parsed");
     }
 
     pub(in crate::control) fn policy(&self) -> AdmissionPolicy {
@@ -593,7 +617,7 @@ impl AdmissionState {
         }
         match enrolled.token {
             Some(_) => check_permissions(&enrolled.permissions, roles, voter),
-            // The first member of the cluster may do everything.
+            // The founders of the cluster may do everything.
             None => Ok(()),
         }
     }

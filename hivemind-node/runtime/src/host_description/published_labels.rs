@@ -10,7 +10,7 @@ use crate::commands::Commands;
 
 /// Never returns. The role forgets the labels in a crash, so this looks at each new version of the
 /// config.
-pub(super) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
+pub(crate) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
     // After an orderly restart, the role continues with the former labels.
     let mut has_sent_any = !published_labels(node).await.is_empty();
     loop {
