@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any
 
 from harness import lookup, run, until
-from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Consul, Hivemind, HivemindInSite, Serf, System, name
+from systems import DNS_NODE, DNS_PORT, PEER_PORT, VOTERS, Agents, Consul, Hivemind, HivemindInSite, Serf, name
 
 Samples = dict[str, list[float]]
-SYSTEMS: dict[str, type[System]] = {"hivemind": Hivemind, "site": HivemindInSite, "Serf": Serf, "Consul": Consul}
+SYSTEMS: dict[str, type[Agents]] = {"hivemind": Hivemind, "site": HivemindInSite, "Serf": Serf, "Consul": Consul}
 TIMEOUT = 150
 BYTES = "idle: IP bytes a second, mean of all nodes"
 ANONYMOUS = "idle host: anonymous memory, MB"
@@ -43,7 +43,7 @@ def sent_bytes() -> int:
     return int(values[names.index("OutOctets")])
 
 
-def bytes_of_servers(system: System, seconds: int) -> int:
+def bytes_of_servers(system: Agents, seconds: int) -> int:
     """Waits, and counts the IP bytes from the peer ports of the voters and the DNS server."""
     count = 0
     end = time.monotonic() + seconds
@@ -57,11 +57,11 @@ def bytes_of_servers(system: System, seconds: int) -> int:
     return count
 
 
-def resolves(system: System, node: int) -> bool:
+def resolves(system: Agents, node: int) -> bool:
     return bool(lookup(DNS_PORT, f"{name(node)}.{system.zone}").answers)
 
 
-def measure_idle(system: System, seconds: int) -> Samples:
+def measure_idle(system: Agents, seconds: int) -> Samples:
     hosts = [program for node, program in system.programs.items() if node > DNS_NODE]
     used, sent = [host.processor_seconds() for host in hosts], sent_bytes()
     of_servers = bytes_of_servers(system, seconds)
@@ -76,7 +76,7 @@ def measure_idle(system: System, seconds: int) -> Samples:
     }
 
 
-def measure_change(system: System, change: str, node: int, size: int) -> dict[str, float]:
+def measure_change(system: Agents, change: str, node: int, size: int) -> dict[str, float]:
     """The seconds until the first `size` nodes know of a change."""
     command = system.command(node) if change == "join" else []
     is_in_dns = change == "crash" and bool(system.zone) and until(lambda: resolves(system, node))
@@ -101,7 +101,7 @@ def measure_change(system: System, change: str, node: int, size: int) -> dict[st
     return times | ({f"{change} known to all, s": float("inf")} if waiting else {})
 
 
-def add_node(system: System, node: int) -> None:
+def add_node(system: Agents, node: int) -> None:
     idle = idle_seconds()
     system.start(node, system.command(node))
     system.wait(1 if node < VOTERS else 0.3)  # Three voters of hivemind enroll 180 hosts a minute from one address.
@@ -110,7 +110,7 @@ def add_node(system: System, node: int) -> None:
     assert not ended, f"{ended} have ended; try fewer --nodes"
 
 
-def measure(system: System, options: argparse.Namespace) -> Samples:
+def measure(system: Agents, options: argparse.Namespace) -> Samples:
     for node in range(options.nodes):
         add_node(system, node)
     system.wait(options.settle)

@@ -37,19 +37,6 @@ class System(Sandbox, abc.ABC):
     def command(self, node: int) -> list[object]:
         """Prepares a node, and returns the command that starts it."""
 
-    @abc.abstractmethod
-    def send_event(self, number: int) -> None: ...
-
-    @abc.abstractmethod
-    def member_count(self) -> int: ...
-
-    def texts(self, node: int) -> dict[str, str]:
-        """What a node prints when it learns of a join, a crash, or the event with this number."""
-        return {"join": f"EventMemberJoin: {name(node)}", "crash": f"EventMemberFailed: {name(node)}", "event": f"event-{node}-"}
-
-    def follow(self) -> None:
-        """From now on, `outputs` has what all nodes learn."""
-
     def start(self, node: int, command: Iterable[object]) -> None:
         program = self.spawn(name(node), *command, stdout=subprocess.PIPE)
         self.programs[node] = program
@@ -71,7 +58,24 @@ class System(Sandbox, abc.ABC):
             time.sleep(0.05)
 
 
-class Hivemind(System):
+class Agents(System):
+    """Daemons that list their members, and send events."""
+
+    @abc.abstractmethod
+    def send_event(self, number: int) -> None: ...
+
+    @abc.abstractmethod
+    def member_count(self) -> int: ...
+
+    def texts(self, node: int) -> dict[str, str]:
+        """What a node prints when it learns of a join, a crash, or the event with this number."""
+        return {"join": f"EventMemberJoin: {name(node)}", "crash": f"EventMemberFailed: {name(node)}", "event": f"event-{node}-"}
+
+    def follow(self) -> None:
+        """From now on, `outputs` has what all nodes learn."""
+
+
+class Hivemind(Agents):
     zone = "node.hive"
     token: str | None = None
     site: tuple[str, ...] = ()
@@ -114,7 +118,7 @@ class HivemindInSite(Hivemind):
     site = ("--site", "oslo")
 
 
-class Serf(System):
+class Serf(Agents):
     def command(self, node: int) -> list[object]:
         addresses = [f"-bind=127.0.0.1:{PEER_PORT + node}", f"-rpc-addr=127.0.0.1:{API_PORT + node}"]
         return ["serf", "agent", f"-node={name(node)}", f"-encrypt={KEY}", *addresses, f"-retry-join=127.0.0.1:{PEER_PORT}"]
@@ -126,7 +130,7 @@ class Serf(System):
         return len(run("serf", "members", f"-rpc-addr=127.0.0.1:{API_PORT}", "-status=alive").splitlines())
 
 
-class Consul(System):
+class Consul(Agents):
     zone = "service.consul"  # The name of a failed node stays in DNS, so each has a service.
 
     def command(self, node: int) -> list[object]:
