@@ -52,6 +52,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("daemon/src/settings_file/effective.rs", Small),
     ("daemon/src/settings_file/found.rs", Small),
     ("pki/src/ca_files.rs", Small),
+    ("runtime/src/enroll/bootstrap/record.rs", Small),
     ("runtime/src/enroll/certificate_file.rs", Small),
     ("runtime/src/announcements/maintenance.rs", Small),
     ("runtime/src/event_queue/ids.rs", Small),
