@@ -5,7 +5,7 @@
 //! and passes the responses to [`next_step`]:
 //!
 //! 1. A seed that has heard from all seeds makes a *promise*: it names the key of the founder. That
-//!    is the key in the promises of the others, or else that of the seed with the lowest address.
+//!    is the key in the promises of the others. Without any, the lowest address founds.
 //! 2. The founder creates the cluster when all seeds have promised that to its key.
 //!
 //! The driver has three duties. It accepts only responses from holders of the token. It stores a

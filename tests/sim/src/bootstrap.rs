@@ -40,9 +40,9 @@ pub enum Ending {
 /// A broken invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Violation {
-    /// S23.
+    /// S23: a seed has kept its disk through two foundings.
     SecondCluster,
-    /// L8.
+    /// L8: some machine is not a member, although the founder has its disk.
     NoProgress,
 }
 

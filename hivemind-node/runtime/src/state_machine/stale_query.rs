@@ -10,7 +10,7 @@ use super::StateMachine;
 use super::replica::Reply;
 use super::replicated::{Replicated, StateMachineError, encode_query};
 
-/// If no leader confirms a replica within this time, it responds alone.
+/// After this time without a quorum, any replica may respond.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 /// Two dead voters use up the time of a request. The next one begins with another voter.
 const ATTEMPTS: usize = 4;
@@ -27,8 +27,8 @@ pub struct MaybeStaleOutput<T> {
 }
 
 impl<M: StateMachine> Replicated<M> {
-    /// Like [`query`](Self::query). If there is no quorum, the replica on this node responds, or
-    /// that of any voter that it reaches. It can take some seconds to pass over dead voters.
+    /// Like [`query`](Self::query). If there is no quorum, this node or any reachable voter
+    /// responds from its replica. It can take some seconds to pass over dead voters.
     ///
     /// # Errors
     /// Those of `query`. It is [`StateMachineError::Unavailable`] only if no replica responds.
