@@ -95,9 +95,11 @@ pub fn next_step(
     let promised: BTreeSet<PublicKey> = promises.chain(own.promise).collect();
     let founder = promised.first().copied().unwrap_or(seeds[0].key);
     let is_seed = |key| seeds.iter().any(|seed| seed.key == key);
+    // A missing founder may have created the cluster, so no promise is ever released.
     if promised.len() > 1 || !is_seed(founder) {
         return Err(Obstacle::FounderLost);
     }
+    // Other holders of the token only wait for the cluster.
     if !is_seed(own.key) {
         return Err(Obstacle::Undecided);
     }
