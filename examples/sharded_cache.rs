@@ -31,7 +31,7 @@ impl StateMachine for ShardMap {
     type Query = ();
     type Output = Owners;
 
-    /// Moves only the shards of lost members, and those that new members need.
+    /// Moves only the shards of lost members, and the share of each new member.
     fn apply(&mut self, living: BTreeSet<SocketAddr>) -> Owners {
         let share = SHARDS.div_ceil(living.len().max(1));
         let mut counts: BTreeMap<_, _> = living.into_iter().map(|member| (member, 0)).collect();
@@ -68,7 +68,7 @@ fn shard_of(key: &str) -> usize {
         .fold(0, |sum, byte| (sum * 31 + usize::from(byte)) % SHARDS)
 }
 
-/// Runs on the leader, and tells the map who is alive.
+/// Runs on the leader, and sends the living members to the map.
 async fn rebalance(node: &NodeHandle) -> Result<(), Error> {
     let map = node.replicated::<ShardMap>();
     // Until then, the loss of the founder would take the map along.
