@@ -3,7 +3,7 @@
 //! Such a copy may have acknowledged writes that its group has lost. So it stays when the group
 //! confirms a read.
 
-use std::collections::BTreeMap;
+use hivemind_types::SmallMap;
 
 use super::set_aside::{CopyLabel, NO_HISTORY, SNAPSHOT_PANICS};
 use super::{ControlCopy, HostAccess, HostView, Output, RegionCopies};
@@ -72,8 +72,8 @@ impl RegionCopies {
     }
 
     /// The last entry at which the data of each group has differed.
-    pub(crate) fn differing_ends(&self, generation: u16) -> BTreeMap<GroupId, LogEnd> {
-        let mut ends = BTreeMap::new();
+    pub(crate) fn differing_ends(&self, generation: u16) -> SmallMap<GroupId, LogEnd> {
+        let mut ends = SmallMap::new();
         // Each generation has new logs of `global` and of the fixed groups.
         for label in self
             .differing_labels()

@@ -13,11 +13,12 @@
 //!
 //! `set_aside.rs` says when a copy that is set aside is deleted.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use bytes::Bytes;
 use hivemind_membership::admission::own_membership::Phase;
 use hivemind_membership::storage::{RaftWrite, RecoveredRaftLog, Write};
+use hivemind_types::SmallMap;
 
 use super::choice::CopyInfo;
 use super::handover::{Fetch, awaits_copy};
@@ -45,16 +46,16 @@ pub(super) struct RegionReplicas {
     pub(super) writing: BTreeSet<GroupId>,
     /// The last Raft group of each region whose deletion this node has seen. The cluster state
     /// remembers that only with a feature.
-    deleted: BTreeMap<RegionName, GroupId>,
+    deleted: SmallMap<RegionName, GroupId>,
     /// The number of voters that the control plane last chose for each region, if this node has
     /// seen that event.
-    chosen: BTreeMap<GroupId, usize>,
+    chosen: SmallMap<GroupId, usize>,
     /// The copy with which an operator wants to continue a region.
     pub(super) selected: Option<(RegionName, CopyInfo)>,
     /// The groups that this node has asked to confirm a read, so that it can delete copies.
     pub(super) asked: BTreeSet<GroupId>,
     /// The copies that this node fetches, to start their groups.
-    pub(super) fetches: BTreeMap<GroupId, Fetch>,
+    pub(super) fetches: SmallMap<GroupId, Fetch>,
 }
 
 impl RegionReplicas {

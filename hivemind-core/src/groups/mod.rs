@@ -43,7 +43,7 @@ mod requests;
 mod silent_hosts;
 pub(crate) mod state;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -52,6 +52,7 @@ pub(crate) use hivemind_records::access::AccessRules;
 pub use hivemind_records::access::{Access, AccessError};
 pub use hivemind_records::replicated_data::{CommandContext, ReplicatedData};
 use hivemind_records::store::{FileId, Files};
+use hivemind_types::SmallMap;
 
 use self::channel::Query;
 pub(crate) use self::channel::{Call, Incoming};
@@ -139,9 +140,9 @@ pub(crate) enum GroupsOutput {
 /// All groups of a node except the control plane's. It passes inputs to them. Each other subject
 /// has a type that borrows the groups.
 pub(crate) struct Groups {
-    groups: BTreeMap<GroupId, Group>,
+    groups: SmallMap<GroupId, Group>,
     /// By their fixed ids.
-    programs: BTreeMap<GroupId, Program>,
+    programs: SmallMap<GroupId, Program>,
     /// Responses to requests about groups that do not exist.
     refusals: VecDeque<GroupsOutput>,
     /// The groups that [`Groups::process`] must process.
@@ -218,7 +219,7 @@ impl Groups {
 
     /// The last entry at which each group has set its data aside, because that differed. Call this
     /// before the first input.
-    pub(crate) fn set_differing_ends(&mut self, ends: BTreeMap<GroupId, LogEnd>) {
+    pub(crate) fn set_differing_ends(&mut self, ends: SmallMap<GroupId, LogEnd>) {
         for (id, end) in &ends {
             if let Some(group) = self.groups.get_mut(id) {
                 group.run(|replica| replica.set_differing_end(*end));

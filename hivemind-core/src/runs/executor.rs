@@ -3,10 +3,11 @@
 //! The executor trusts nothing but the signature of the sender and its own journal. So voters that
 //! lie can delay or stop a run, but cannot start, change, redirect or repeat one.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::{is_bare_reboot, is_reboot};
 
 use super::allow_list::{AllowRule, REBOOT, ROLLOUT, allowed_keys, allows};
@@ -64,7 +65,7 @@ pub struct Executor {
     journal: Journal,
     /// The token of each run that this process took, by its nonce.
     taken: BoundedMap<u128, u64, MAX_TAKEN>,
-    active: BTreeMap<u128, Active>,
+    active: SmallMap<u128, Active>,
     /// The number of writes of the journal that are complete, that have started, and that are
     /// needed.
     saved: u64,
@@ -83,7 +84,7 @@ impl Executor {
         seed: u64,
     ) -> Self {
         let taken = BoundedMap::default();
-        let active = BTreeMap::new();
+        let active = SmallMap::new();
         let outputs = VecDeque::new();
         Executor {
             host,

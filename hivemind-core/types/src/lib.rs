@@ -26,6 +26,7 @@ pub mod role;
 pub mod settings;
 mod ship_interest;
 pub mod size_text;
+mod small_map;
 #[cfg(any(test, feature = "testing"))]
 pub mod testing;
 pub mod time;
@@ -59,6 +60,7 @@ pub use replication::stream_name::{
     ACME_TABLE, CHUNKS_TABLE, SESSIONS_TABLE, StreamName, StreamNameError, built_in_name,
 };
 pub use ship_interest::{ShipInterest, UsedPart};
+pub use small_map::SmallMap;
 pub use turn_plan::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
 pub use wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};
 pub use wire::rollout::{RolloutExt, drained_label, idle_label, standing_of};

@@ -5,9 +5,10 @@
 //! host, which then works as if it were partitioned. This needs no help from the host, so it also
 //! protects older versions. An evicted host is never refused here: it must learn of its eviction.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::bounded_map::BoundedMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NodeId, PublicKey};
@@ -75,7 +76,7 @@ struct RefusedHost {
 pub struct RefusedShips {
     /// Only peers that are on a ship or lack a feature, or once did.
     hellos: BoundedMap<PublicKey, Hello, MAX_PEERS>,
-    hosts: BTreeMap<PublicKey, RefusedHost>,
+    hosts: SmallMap<PublicKey, RefusedHost>,
 }
 
 impl RefusedShips {
@@ -254,7 +255,7 @@ impl RefusedShips {
         if !state.is_full() {
             return Vec::new();
         }
-        let mut ships: BTreeMap<(Option<&str>, Cause), Vec<&str>> = BTreeMap::new();
+        let mut ships: SmallMap<(Option<&str>, Cause), Vec<&str>> = SmallMap::new();
         for (key, host) in &self.hosts {
             if host.cause != Cause::FormerGeneration
                 || host.last_at.since(host.first_at) >= FOLLOW_TIME

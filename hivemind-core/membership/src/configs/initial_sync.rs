@@ -1,8 +1,9 @@
 //! The first synchronization of a subscriber. It compares its store with a peer that has all
 //! configs. If there is none, it fetches them from the hosts and their replicas.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NeighborhoodId, NodeId, SectionKind};
 
@@ -45,7 +46,7 @@ pub(super) struct HostFetch {
     /// Hosts without a response yet. A config from the cache may be old.
     open: BTreeSet<NodeId>,
     /// How often each neighborhood was asked.
-    attempts: BTreeMap<NeighborhoodId, usize>,
+    attempts: SmallMap<NeighborhoodId, usize>,
     /// Rounds since the last response.
     rounds: u32,
     /// Whether any node has responded.

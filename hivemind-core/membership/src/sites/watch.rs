@@ -8,9 +8,10 @@
 //! failed. That changes only the view of this node. A member can speak only of its own
 //! neighborhood, so a false verdict hides nothing else.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NeighborhoodId, NodeId, Position};
 use hivemind_types::time::Time;
@@ -89,11 +90,11 @@ pub(super) struct Watch {
     /// The position of the state from which the next two fields come.
     position: Option<Position>,
     /// The neighborhoods with a member that can be asked, by site.
-    sites: BTreeMap<Option<SiteName>, Vec<NeighborhoodId>>,
+    sites: SmallMap<Option<SiteName>, Vec<NeighborhoodId>>,
     /// The neighborhoods of this node's site with members that are marked as cut off. The voters do
     /// not know which of them are alive.
     marked: BTreeSet<NeighborhoodId>,
-    polls: BTreeMap<Part, Poll>,
+    polls: SmallMap<Part, Poll>,
     /// What `hidden` was derived from.
     silent_parts: Vec<Part>,
     failed: Vec<NodeId>,

@@ -17,8 +17,9 @@
 mod reports;
 mod sender;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
@@ -36,7 +37,7 @@ pub struct Suspects {
     reports: Reports,
     sender: Sender,
     /// The last list of each voter.
-    received: BTreeMap<NodeId, ReceivedList>,
+    received: SmallMap<NodeId, ReceivedList>,
 }
 
 #[derive(Debug)]

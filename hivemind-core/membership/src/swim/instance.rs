@@ -1,7 +1,7 @@
 //! SWIM in one neighborhood: a foca instance that never sees anything that contradicts the event
 //! log.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::num::{NonZeroU8, NonZeroUsize};
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use foca::{
     Config, Foca, Identity, Member, Message, NoCustomBroadcast, Notification, PeriodicParams,
     Runtime, State,
 };
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::NeighborhoodLimits;
 use hivemind_types::ids::{Index, NeighborhoodId, NodeId};
 use hivemind_types::rng::Rng;
@@ -62,7 +63,7 @@ pub(super) struct SwimInstance {
     /// The other members of the neighborhood, from the event log. foca knows no others.
     peers: BTreeSet<NodeId>,
     /// The last identity that each peer itself sent.
-    identities: BTreeMap<NodeId, SwimIdentity>,
+    identities: SmallMap<NodeId, SwimIdentity>,
     timers: PendingTimers,
     changes: Vec<SwimChange>,
     /// The suspects that `changes` has named.
@@ -76,7 +77,7 @@ pub(super) struct SwimInstance {
 #[derive(Default)]
 struct PendingTimers {
     next: u64,
-    waiting: BTreeMap<u64, foca::Timer<SwimIdentity>>,
+    waiting: SmallMap<u64, foca::Timer<SwimIdentity>>,
     /// The timer for gossip, while there is nothing to tell. It would cause half of the work of an
     /// idle node.
     paused_gossip: Option<foca::Timer<SwimIdentity>>,
@@ -113,7 +114,7 @@ impl SwimInstance {
             codec,
             foca,
             peers: BTreeSet::new(),
-            identities: BTreeMap::new(),
+            identities: SmallMap::new(),
             timers: PendingTimers::default(),
             changes: Vec::new(),
             known_suspects: Vec::new(),

@@ -29,10 +29,11 @@ mod retired_instance;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{Index, NeighborhoodId, NodeId};
 use hivemind_types::wire::member_info::PeerHint;
@@ -99,7 +100,7 @@ pub struct Membership {
     /// earlier rounds do nothing.
     periodic_timer_round: u64,
     /// The members that this node pings itself, including unreachable ones.
-    probes: BTreeMap<NodeId, DirectProbe>,
+    probes: SmallMap<NodeId, DirectProbe>,
     /// The round of the last timer of a direct probe or failure report. Each timer has its own.
     probe_timer_round: u64,
     failure_reporter: FailureReporter,

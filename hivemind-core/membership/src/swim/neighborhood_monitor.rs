@@ -10,9 +10,10 @@
 //! A neighborhood with a site sends keepalives to all voters, and is never probed. If it is silent,
 //! it is cut off (`sites/contacts.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::{NeighborhoodId, NodeId};
 use hivemind_types::time::Time;
@@ -41,9 +42,9 @@ pub(super) struct NeighborhoodMonitor {
     round: u64,
     next_due: Time,
     /// The time of the last sign of life from each neighborhood that this voter watches.
-    last_contact: BTreeMap<NeighborhoodId, Time>,
+    last_contact: SmallMap<NeighborhoodId, Time>,
     /// The members that this voter pings because their neighborhood is silent.
-    probed_members: BTreeMap<NodeId, NeighborhoodId>,
+    probed_members: SmallMap<NodeId, NeighborhoodId>,
 }
 
 impl NeighborhoodMonitor {

@@ -1,10 +1,11 @@
 //! What only the leader does: it decides when a round begins, and announces the verdict. A new
 //! leader starts without any of this state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::{Now, Time};
 
@@ -45,7 +46,7 @@ pub(super) struct Coordinator {
     last: Option<Judgment>,
     pause_until: Time,
     doublings: u32,
-    drifts: BTreeMap<NodeId, Drift>,
+    drifts: SmallMap<NodeId, Drift>,
 }
 
 impl Coordinator {
@@ -122,7 +123,7 @@ impl Coordinator {
             index,
             time: now.wall,
             voters,
-            digests: BTreeMap::new(),
+            digests: SmallMap::new(),
             trusted,
             unseen,
         };

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use hivemind_types::SmallMap;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Timestamp;
 use hivemind_types::{Agreement, ContentDigest, Difference};
@@ -48,7 +49,7 @@ pub(super) struct Evidence {
     pub(super) time: Timestamp,
     /// All voters, also those without a digest.
     pub(super) voters: BTreeSet<NodeId>,
-    pub(super) digests: BTreeMap<NodeId, Arc<CopyDigest>>,
+    pub(super) digests: SmallMap<NodeId, Arc<CopyDigest>>,
     /// The operator's choice. In a region, it counts only if there is no reference.
     pub(super) trusted: Option<NodeId>,
     /// The voters that the last round has not compared. The operator has not chosen against their

@@ -1,10 +1,10 @@
 //! One round on the leader: it asks each voter for its digest, until the voter has responded or is
 //! given up.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
@@ -29,7 +29,7 @@ struct Awaited {
 pub(super) struct Round {
     pub(super) evidence: Evidence,
     pub(super) began_at: Time,
-    awaited: BTreeMap<NodeId, Awaited>,
+    awaited: SmallMap<NodeId, Awaited>,
     next_request: Time,
 }
 

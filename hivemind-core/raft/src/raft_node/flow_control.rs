@@ -5,11 +5,11 @@
 //! limits in several ways. `docs/internals/raft-rs.md` lists the upstream fixes that this file
 //! replaces.
 
-use std::collections::BTreeMap;
-
 use protobuf::Message as _;
 use raft::eraftpb::{Message, MessageType};
 use raft::{ProgressState, Raft, StateRole};
+
+use hivemind_types::SmallMap;
 
 use crate::BULK_BYTES;
 use crate::log::raft_log::RaftLog;
@@ -30,7 +30,7 @@ const LAG_BYTES: usize = 3 << 20;
 #[derive(Default)]
 pub(crate) struct BulkAppends {
     /// The last entry that each follower was sent in this way, until it has acknowledged that.
-    last: BTreeMap<u64, u64>,
+    last: SmallMap<u64, u64>,
 }
 
 impl BulkAppends {

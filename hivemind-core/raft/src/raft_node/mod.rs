@@ -25,12 +25,13 @@ pub(crate) mod rounds;
 pub(crate) mod snapshot_transfer;
 pub(crate) mod snapshots;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_types::File;
+use hivemind_types::SmallMap;
 use hivemind_types::ids::{GroupId, NodeId, ProposalId};
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::Settings;
@@ -151,7 +152,7 @@ pub(crate) struct RaftNode {
     /// How long the disk recently needed for a write of the log.
     write_latency: Duration,
     /// The snapshots that this leader is sending, by recipient.
-    outgoing_snapshots: BTreeMap<NodeId, SnapshotSender>,
+    outgoing_snapshots: SmallMap<NodeId, SnapshotSender>,
     bulk_appends: BulkAppends,
     /// Only a region uses it. The control plane writes rarely, and all its voters wait for its
     /// events.
@@ -211,7 +212,7 @@ impl RaftNode {
             applied_index,
             tick: settings.raft.tick,
             write_latency: Duration::ZERO,
-            outgoing_snapshots: BTreeMap::new(),
+            outgoing_snapshots: SmallMap::new(),
             bulk_appends: BulkAppends::default(),
             rounds: Rounds::default(),
             incoming_snapshot: None,

@@ -17,10 +17,10 @@
 //! This only delays and joins messages, as a network may. So no time or estimate here can affect
 //! what is committed.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use hivemind_types::SmallMap;
 use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 use raft::eraftpb::{Message, MessageType};
@@ -165,7 +165,7 @@ struct Round {
 #[derive(Default)]
 pub(crate) struct Rounds {
     term: u64,
-    followers: BTreeMap<u64, Follower>,
+    followers: SmallMap<u64, Follower>,
     /// The last entry that has had a round.
     last_index: u64,
     open: Option<Round>,

@@ -8,9 +8,10 @@
 //! The leader asks only as many followers as a quorum needs. Times decide which ones, but never
 //! whether a read is confirmed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::ids::{NodeId, ProposalId};
 use hivemind_types::time::Time;
 
@@ -44,8 +45,8 @@ struct Follower {
 pub(crate) struct ReadQuorum {
     term: u64,
     /// By their witness, and then in the order of their rounds. No queue is empty.
-    reads: BTreeMap<Option<NodeId>, VecDeque<UnconfirmedRead>>,
-    followers: BTreeMap<NodeId, Follower>,
+    reads: SmallMap<Option<NodeId>, VecDeque<UnconfirmedRead>>,
+    followers: SmallMap<NodeId, Follower>,
     last_round: u64,
     sent_rounds: u64,
     /// When to ask all voters, unless the reads are confirmed by then.

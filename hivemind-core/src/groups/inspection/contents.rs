@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, LogEnd, SnapshotEncoder};
+use hivemind_types::SmallMap;
 use serde::{Deserialize, Serialize};
 
 use crate::groups::group::Group;
@@ -27,7 +28,7 @@ pub struct RegionCopy {
 /// [`Overview`](crate::groups::Overview).
 #[derive(Clone, Copy)]
 pub(crate) struct Contents<'a> {
-    pub(in crate::groups) groups: &'a BTreeMap<GroupId, Group>,
+    pub(in crate::groups) groups: &'a SmallMap<GroupId, Group>,
 }
 
 impl<'a> Contents<'a> {

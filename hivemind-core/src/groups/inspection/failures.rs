@@ -1,9 +1,10 @@
 //! Tells which groups have stopped on this node, and why. [`FailureKind`] lists how each of them
 //! continues.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
+use hivemind_types::SmallMap;
 use hivemind_types::Symptom;
 
 use crate::groups::group::{FailureKind, Group};
@@ -13,7 +14,7 @@ use crate::time::Time;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Failures<'a> {
-    pub(in crate::groups) groups: &'a BTreeMap<GroupId, Group>,
+    pub(in crate::groups) groups: &'a SmallMap<GroupId, Group>,
     /// Why the logs cannot be used now, although they may be intact.
     pub(in crate::groups) unreadable: Option<&'a str>,
 }

@@ -1,10 +1,11 @@
 //! What this node knows about its groups without waiting for a worker.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_raft::{Configuration, RepairCounts};
 use hivemind_records::RunTable;
+use hivemind_types::SmallMap;
 use hivemind_types::Symptom;
 
 use crate::cluster_state::ClusterState;
@@ -47,7 +48,7 @@ pub(crate) struct Leadership<'a> {
 /// Reads the status that each replica had when its worker last returned it.
 #[derive(Clone, Copy)]
 pub(crate) struct Overview<'a> {
-    pub(in crate::groups) groups: &'a BTreeMap<GroupId, Group>,
+    pub(in crate::groups) groups: &'a SmallMap<GroupId, Group>,
 }
 
 impl<'a> Overview<'a> {

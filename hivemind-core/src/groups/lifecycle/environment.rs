@@ -1,9 +1,9 @@
 //! What all groups of a node share, including groups that are created later.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use hivemind_records::store::Files;
+use hivemind_types::SmallMap;
 
 use crate::groups::group::Group;
 use crate::groups::{AccessRules, InstalledGroup, LogEnd, WorkerContext};
@@ -18,7 +18,7 @@ pub(in crate::groups) struct Environment {
     /// See [`Groups::prepare_stop`](crate::groups::Groups::prepare_stop).
     pub(in crate::groups) is_stopping: bool,
     /// See [`Groups::set_differing_ends`](crate::groups::Groups::set_differing_ends).
-    pub(in crate::groups) differing_ends: BTreeMap<GroupId, LogEnd>,
+    pub(in crate::groups) differing_ends: SmallMap<GroupId, LogEnd>,
     /// Why the logs cannot be used now, although they may be intact.
     pub(in crate::groups) unreadable: Option<String>,
 }

@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_membership::context::Context;
 use hivemind_membership::storage::RecoveredRaftLog;
+use hivemind_types::SmallMap;
 
 use super::environment::Environment;
 use crate::groups::group::Group;
 use crate::ids::{GroupId, NodeId};
 
 pub(crate) struct InstalledLifecycle<'a> {
-    pub(in crate::groups) groups: &'a mut BTreeMap<GroupId, Group>,
+    pub(in crate::groups) groups: &'a mut SmallMap<GroupId, Group>,
     pub(in crate::groups) changed: &'a mut BTreeSet<GroupId>,
     pub(in crate::groups) environment: &'a Environment,
 }

@@ -7,11 +7,12 @@
 //!
 //! Each node can send requests to a known group. Only its voters and learners run a replica.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use hivemind_membership::context::Context;
 use hivemind_membership::storage::RecoveredRaftLog;
+use hivemind_types::SmallMap;
 
 use super::environment::Environment;
 use crate::groups::group::Group;
@@ -31,7 +32,7 @@ pub(crate) struct RegionPart {
 }
 
 pub(crate) struct RegionLifecycle<'a> {
-    pub(in crate::groups) groups: &'a mut BTreeMap<GroupId, Group>,
+    pub(in crate::groups) groups: &'a mut SmallMap<GroupId, Group>,
     pub(in crate::groups) changed: &'a mut BTreeSet<GroupId>,
     pub(in crate::groups) environment: &'a Environment,
     pub(in crate::groups) refusals: &'a mut VecDeque<GroupsOutput>,

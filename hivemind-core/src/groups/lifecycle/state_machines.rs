@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use hivemind_membership::context::Context;
 use hivemind_membership::storage::RecoveredRaftLog;
+use hivemind_types::SmallMap;
 
 use crate::cluster_state::ClusterState;
 use crate::groups::group::Group;
@@ -29,7 +30,7 @@ impl Program {
     /// voters of the control plane.
     pub(in crate::groups) fn take_from(
         installed: &mut [InstalledGroup],
-    ) -> BTreeMap<GroupId, Program> {
+    ) -> SmallMap<GroupId, Program> {
         let mut programs = BTreeMap::new();
         for group in installed {
             if let Some((name, factory)) = group.program.take() {
@@ -173,7 +174,7 @@ impl Groups {
 
 /// Lets the open requests of this node continue at another group. They keep their numbers, so no
 /// command is applied twice.
-fn pass_requests_on(groups: &mut BTreeMap<GroupId, Group>, from: GroupId, to: GroupId) {
+fn pass_requests_on(groups: &mut SmallMap<GroupId, Group>, from: GroupId, to: GroupId) {
     let mut both = groups
         .iter_mut()
         .filter(|(id, _)| [from, to].contains(id))

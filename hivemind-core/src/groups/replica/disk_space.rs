@@ -10,12 +10,13 @@
 //! command is applied, so losing one is safe.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{Configuration, LocalStorage as _, RaftGroup, StateMachine};
 use hivemind_records::store::{DISK_RESERVE, Files};
+use hivemind_types::SmallMap;
 
 use crate::groups::ReplicatedData;
 use crate::groups::state::replicated_state::ReplicatedState;
@@ -93,7 +94,7 @@ pub(super) struct DiskSpace {
     changed_at: Time,
     reported_at: Time,
     /// The last report of each other voter or learner.
-    reports: BTreeMap<NodeId, (FreeSpace, Time)>,
+    reports: SmallMap<NodeId, (FreeSpace, Time)>,
 }
 
 fn other_voters<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
@@ -112,7 +113,7 @@ impl DiskSpace {
             situation: Situation::default(),
             changed_at: Time::ZERO,
             reported_at: Time::ZERO,
-            reports: BTreeMap::new(),
+            reports: SmallMap::new(),
         }
     }
 

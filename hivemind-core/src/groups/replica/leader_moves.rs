@@ -5,12 +5,13 @@
 //! to lead.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_raft::{RaftGroup, StateMachine};
 use hivemind_records::GLOBAL;
+use hivemind_types::SmallMap;
 
 use super::ReplicaStatus;
 use crate::cluster_state::ClusterState;
@@ -69,8 +70,8 @@ struct Claim {
 #[derive(Debug, Default)]
 pub(crate) struct LeaderPreferences {
     /// The voters in the site that each region prefers, unless they are restarting.
-    voters: BTreeMap<GroupId, BTreeSet<NodeId>>,
-    claims: BTreeMap<GroupId, Claim>,
+    voters: SmallMap<GroupId, BTreeSet<NodeId>>,
+    claims: SmallMap<GroupId, Claim>,
 }
 
 impl LeaderPreferences {

@@ -12,8 +12,9 @@
 //!
 //! A node that knows no other host stays incomplete. Its roles would take the cluster for empty.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
+
+use hivemind_types::SmallMap;
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{Index, NodeName};
@@ -52,7 +53,7 @@ struct Wait {
 #[derive(Debug, Default)]
 pub(crate) struct Completeness {
     /// The sources that are not current.
-    pending: BTreeMap<Source, SourceState>,
+    pending: SmallMap<Source, SourceState>,
     /// `None` while the view is complete.
     wait: Option<Wait>,
     /// The missing sources for which the node has waited in vain.

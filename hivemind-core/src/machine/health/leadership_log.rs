@@ -4,11 +4,12 @@
 //! rate limit, it counts them, and logs the latest state as soon as the limit allows. Nothing here
 //! affects the protocol: it sets no timer, and draws no random number.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_membership::control::ControlPlane;
 use hivemind_raft::{CONTROL_PLANE_NAME, Configuration};
+use hivemind_types::SmallMap;
 use tracing::field::display;
 
 use crate::cluster_state::ClusterState;
@@ -169,7 +170,7 @@ impl ObservedGroup {
 /// The groups in which this node has been a voter or learner.
 #[derive(Default)]
 pub(crate) struct LeadershipLog {
-    groups: BTreeMap<GroupId, ObservedGroup>,
+    groups: SmallMap<GroupId, ObservedGroup>,
     rate: RateWindow,
 }
 

@@ -3,127 +3,41 @@
 //! Member ids are strings such as `1.3` (generation and counter). Positions are strings such as
 //! `1.0-7` (epoch and index). Optional fields without a value are omitted.
 
-mod access;
-mod acme;
-mod actions;
 mod api_error_body;
-mod backup;
-mod ca;
-mod comparison;
 mod configs;
-mod credentials;
-mod daemon_settings;
-mod date;
-mod events;
-mod fault_tolerance;
-mod features;
-mod grants;
 mod host_services;
-mod http_routes;
 pub(crate) mod integer;
-mod listeners;
-mod member_history;
+#[cfg(feature = "http")]
+mod management;
 mod member_ref;
-mod members;
-mod placement;
-mod problems;
-mod prometheus;
 mod protection;
-mod queue;
 mod records;
-mod recovery;
-mod region_copies;
-mod regions;
 mod registry;
-mod runs;
-mod salvage;
 mod service_schema;
 mod sessions;
-mod status;
-mod stuck_template;
-mod timeline;
-mod times_away;
-mod timing;
-mod tokens;
+mod set_aside_event;
 
-pub use access::OwnAccess;
-pub use acme::{AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeName, AcmeRetryBody, AcmeStatus};
-pub use actions::{
-    Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody, EvictedToken,
-    LeaderTransferResult, PermissionsBody, PermissionsResult, TransferBody,
-};
 pub use api_error_body::{ApiErrorBody, ApiErrorKind, LOST_RECORDS, PROBLEM_PREFIX};
-pub use backup::BackupOptions;
-pub use ca::{CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult};
-pub use comparison::{CompareBody, ComparisonReport, ComparisonResult, CopyComparison};
 pub use configs::{
     Config, ConfigDetail, Configs, FormerHost, HostRemoved, ListedInstance, Registration,
     SectionContent, SectionSummary, ServiceStatus, Services, SyncCompleted,
 };
-pub use credentials::{
-    AdoptedSecret, ChangedCredential, Credential, CredentialBody, CredentialDetail,
-    CredentialRights, CredentialUse, Credentials, FormerSecretEnd, LifetimeBody, NewCredential,
-    RotationBody,
-};
-pub use daemon_settings::{DaemonSetting, DaemonSettings, Reloaded, SettingChange};
-pub use date::ConfirmedDate;
-pub use events::{Event, EventPage, Gap, LeaveReason, LoggedEvent};
-pub use fault_tolerance::{CanStop, CopyProgress, VoterCopy, VoterCopyState, VoterGroup};
-pub use features::{Feature, FeatureResult, Features};
-pub use grants::{GrantsSetting, SwitchedGrants};
 pub use host_services::{
     DrainBody, HostServicesResult, InstanceBody, ReportBody, ReportedStatus, ServiceBody,
     ServiceCheck,
 };
-pub use http_routes::{
-    HttpRouteList, ListedRoute, ProxyGuard, ProxyRoute, ProxyRouteState, ProxyRouteStates,
-    ProxyRoutes, ReleaseRouteBody, ReleaseRouteResult, RouteOnProxy,
-};
-pub use listeners::{HostListeners, Listeners, OutdatedProxy};
-pub use member_history::{HistoryEntry, HistoryEntryKind, MemberHistory};
+#[cfg(feature = "http")]
+pub use management::*;
 pub use member_ref::{MemberRef, MemberState};
-pub use members::{
-    FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods, Voter, VoterOverride,
-    Voters, VotingStatus,
-};
-pub use placement::{Placement, SiteBody, SiteResult, SiteVoters};
-pub use problems::{MemberProblem, Problem, ProblemCause, ProblemEffect, Problems};
-pub use prometheus::PrometheusTargets;
 pub use protection::{LeftOut, LogProtection};
-pub use queue::{
-    DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RetryEventsBody, SetAsideEvent,
-};
 pub use records::{
     Consumer, ConsumerBody, ConsumerDetail, Consumers, DeletedKeys, DeliveredRecord, ExtendBody,
-    FailedRecord, FetchBody, Fetched, KeptVersions, KeyNames, KeyPage, NewRecord, Record,
+    FailedRecord, FetchBody, Fetched, Gap, KeptVersions, KeyNames, KeyPage, NewRecord, Record,
     RecordBatch, RecordPage, RetriedRecords, Stream, StreamBody, Streams, Written,
 };
-pub use recovery::{
-    RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult,
-};
-pub use region_copies::{
-    PurgedKey, RegionCopies, RegionCopy, RegionCopyReport, RegionPlan, RegionRecoveryBody,
-};
-pub use regions::{
-    Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions, StateMachineReport,
-};
 pub use registry::{Application, Lease, LeaseBody, RegisteredHost, RegisteredService, WebHook};
-pub use runs::{
-    CancelBody, HostMethod, PossibleTarget, PossibleTargets, ReplacedTurn, Run, RunBody, RunDetail,
-    RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,
-    SelectorBody, SentFile, SentFilePart, SignedRequest, UploadPiece, UploadProgress,
-};
-pub use salvage::{GiveUpBody, Losses, RevisionRange, SalvageBody, Salvaged, StreamLoss};
 pub use sessions::{
     Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody,
     TransactionBody,
 };
-pub use status::{Certificate, Condition, Phase, Readiness, Role, Status, TableCopy};
-pub use stuck_template::StuckTemplate;
-pub use timeline::{Histogram, Timeline, TimelineEntry};
-pub use times_away::{ChangedTimeAway, TimeAway, TimeAwayList};
-pub use timing::{ChangedTiming, ClusterTiming, TimingBody};
-pub use tokens::{
-    AdmittedHost, AdmittedHosts, DryRunResult, NewToken, RevokeResult, Right, RoleSectionKinds,
-    Token, TokenBody, Tokens,
-};
+pub use set_aside_event::SetAsideEvent;

@@ -2,9 +2,21 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::events::Gap;
 use super::integer::{integer, integer_in, integers_in, many_integers_in};
 use super::protection::LeftOut;
+
+/// A range of events that this node does not have.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
+pub struct Gap {
+    /// The requested position. Missing if the request had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// The last missing position. The events after it are complete.
+    pub until: String,
+    /// Why the events are missing, for people.
+    pub reason: String,
+}
 
 /// The largest integer that all JSON libraries read exactly.
 const MAX_INTEGER: u64 = (1 << 53) - 1;

@@ -13,7 +13,7 @@
 //! not prevent the backup of the rest. The saved cluster state still lists it, so a reader of the
 //! file notices the gap.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -21,6 +21,7 @@ use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::machine::{Backup, BackupError, BackupSource, Machine};
 use hivemind_core::view::View;
 use hivemind_core::{region_of_fixed_group, storage};
+use hivemind_types::SmallMap;
 use thiserror::Error;
 
 use super::region_fetch::describe_host;
@@ -79,7 +80,7 @@ impl<E: Into<NodeBackupError>> From<E> for StartBackupError {
 #[derive(Default)]
 struct Fetched {
     files: VecDeque<FileSource>,
-    failures: BTreeMap<GroupId, Vec<String>>,
+    failures: SmallMap<GroupId, Vec<String>>,
 }
 
 impl Fetched {
@@ -162,7 +163,7 @@ impl NodeHandle {
     async fn hosts_of_fixed_groups(
         &self,
         view: &View,
-    ) -> Result<BTreeMap<GroupId, Vec<NodeId>>, ReadError> {
+    ) -> Result<SmallMap<GroupId, Vec<NodeId>>, ReadError> {
         let state = &view.cluster_state;
         let mut addresses = Vec::new();
         for voter in state
@@ -179,7 +180,7 @@ impl NodeHandle {
                 .await
                 .unwrap_or_default(),
         );
-        let mut hosts: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
+        let mut hosts: SmallMap<GroupId, Vec<NodeId>> = SmallMap::new();
         // The log on a host without the application is the last choice, because it may be old.
         for is_in_use in [true, false] {
             for answer in &answers {

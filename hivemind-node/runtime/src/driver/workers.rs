@@ -1,6 +1,5 @@
 //! A thread for each Raft group of which this node has a replica, except the control plane's.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
@@ -10,6 +9,7 @@ use hivemind_core::ids::GroupId;
 use hivemind_core::machine::{Task, Workers};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_storage::{GroupLogs, SnapshotWriter};
+use hivemind_types::SmallMap;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -21,7 +21,7 @@ const IDLE_TIME: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct WorkerThreads {
-    threads: Mutex<BTreeMap<GroupId, WorkerThread>>,
+    threads: Mutex<SmallMap<GroupId, WorkerThread>>,
     job_threads: Mutex<JobThreads>,
     /// `None` on a node without a disk.
     snapshot_writer: Option<SnapshotWriter>,

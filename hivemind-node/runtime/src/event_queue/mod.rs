@@ -12,7 +12,7 @@ mod shares;
 mod stalls;
 mod store;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -31,6 +31,7 @@ use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::region::RegionName;
 use hivemind_records::access::AccessRules;
+use hivemind_types::SmallMap;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -57,7 +58,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Queues {
     /// Not set for a node without a data directory.
     storage: OnceLock<Storage>,
-    regions: Mutex<BTreeMap<Arc<str>, Arc<RegionQueue>>>,
+    regions: Mutex<SmallMap<Arc<str>, Arc<RegionQueue>>>,
     lengths: watch::Sender<Lengths>,
     /// The credentials whose secrets the queues have held since the start.
     credentials: watch::Sender<BTreeSet<CredentialId>>,

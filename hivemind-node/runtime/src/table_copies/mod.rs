@@ -16,7 +16,6 @@ mod saver;
 mod silence;
 mod stored_copies;
 
-use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -30,6 +29,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::access::PresentedSecret;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::RemoteServices;
+use hivemind_types::SmallMap;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -94,7 +94,7 @@ pub(crate) struct TableCopies {
 
 #[derive(Debug, Default)]
 struct Entries {
-    tables: BTreeMap<TableId, Entry>,
+    tables: SmallMap<TableId, Entry>,
     /// Counts the reads, followers and lists, to order them.
     counter: u64,
 }

@@ -5,10 +5,12 @@
 //! reach. The leader therefore tracks when each follower last responded and made progress in the
 //! log.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hivemind_raft::Progress;
+use hivemind_types::SmallMap;
 use hivemind_types::ids::NodeId;
 use hivemind_types::injected_bug::InjectedBug;
 use hivemind_types::settings::ControlSettings;
@@ -40,7 +42,7 @@ struct Follower {
 
 #[derive(Debug, Default)]
 pub(crate) struct FollowerHealth {
-    followers: BTreeMap<NodeId, Follower>,
+    followers: SmallMap<NodeId, Follower>,
     /// The last entry of the leader's log at the last update.
     last_index: u64,
     /// The time of the last change of the voters and learners.

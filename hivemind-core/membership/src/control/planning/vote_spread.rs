@@ -4,15 +4,14 @@
 //! than its own. The preferred site of the leader gets its first vote before all others. Each move
 //! lowers the sum of the costs of all votes, so the moves end.
 
-use std::collections::BTreeMap;
-
+use hivemind_types::SmallMap;
 use hivemind_types::cluster_state::ClusterState;
 use hivemind_types::ids::NodeId;
 
 /// The number of votes that a Raft group has in each site. The hosts without a site count as one.
 pub(super) struct VoteSpread<'a> {
     state: &'a ClusterState,
-    votes: BTreeMap<Option<&'a str>, usize>,
+    votes: SmallMap<Option<&'a str>, usize>,
     leader_site: Option<&'a str>,
 }
 
@@ -30,7 +29,7 @@ impl<'a> VoteSpread<'a> {
         region: &str,
         voters: impl IntoIterator<Item = NodeId>,
     ) -> Self {
-        let mut votes = BTreeMap::new();
+        let mut votes = SmallMap::new();
         for voter in voters {
             *votes.entry(state.site_of(voter)).or_default() += 1;
         }

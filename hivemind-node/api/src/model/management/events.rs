@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::member_ref::MemberRef;
 use super::members::VotingStatus;
+use crate::model::Gap;
+use crate::model::member_ref::MemberRef;
 
 /// A page of consecutive events, oldest first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,19 +22,6 @@ pub struct EventPage {
     pub next: Option<String>,
     /// Whether the next page already has events.
     pub more: bool,
-}
-
-/// A range of events that this node does not have.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(schemars::JsonSchema))]
-pub struct Gap {
-    /// The requested position. Missing if the request had none.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub after: Option<String>,
-    /// The last missing position. The events after it are complete.
-    pub until: String,
-    /// Why the events are missing, for people.
-    pub reason: String,
 }
 
 /// An event with its position in the log.

@@ -6,8 +6,8 @@ use hivemind_types::wire::ephemeral::MAX_FORGET_AFTER;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{ActionOutcome, GRANT_PATTERN};
-use super::integer::{integer, integer_in};
 use super::placement::SITE_PATTERN;
+use crate::model::integer::{integer, integer_in};
 
 const MAX_SECONDS: u64 = MAX_FORGET_AFTER.as_secs();
 

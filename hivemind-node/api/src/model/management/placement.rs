@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::member_ref::MemberRef;
+use crate::model::member_ref::MemberRef;
 
 /// The name of a site.
 pub(super) const SITE_PATTERN: &str = "^[a-z0-9]([a-z0-9-]{0,26}[a-z0-9])?$";

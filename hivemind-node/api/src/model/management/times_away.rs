@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::integer::integer;
 use super::placement::SITE_PATTERN;
+use crate::model::integer::integer;
 
 /// The longest time away: about ten years.
 const MAX_SECONDS: u64 = 3_650 * 86_400;

@@ -3,9 +3,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::events::Event;
-use super::member_ref::MemberRef;
 use super::members::Member;
 use super::problems::MemberProblem;
+use crate::model::member_ref::MemberRef;
 
 /// What this node knows about a member or former member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::member_ref::MemberRef;
+use crate::model::member_ref::MemberRef;
 
 /// The CAs that this node trusts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

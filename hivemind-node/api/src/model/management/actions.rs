@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::member_ref::MemberRef;
+use crate::model::member_ref::MemberRef;
 
 /// A permission on the records of a stream, or of all: `write global/orders`, `read */*`.
 pub(super) const GRANT_PATTERN: &str = concat!(

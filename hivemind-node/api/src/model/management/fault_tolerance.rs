@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::member_ref::MemberRef;
+use crate::model::member_ref::MemberRef;
 
 /// The control plane or a region, according to what its voters have answered just now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

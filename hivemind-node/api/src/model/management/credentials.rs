@@ -5,8 +5,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::actions::{ActionOutcome, GRANT_PATTERN};
-use super::integer::integer_in;
 use super::tokens::Right;
+use crate::model::integer::integer_in;
 
 /// The maximum of a TTL or overlap, in seconds: 3,660 days.
 const MAX_SECONDS: u64 = 316_224_000;

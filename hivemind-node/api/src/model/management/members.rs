@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::CopyComparison;
 use super::fault_tolerance::{CopyProgress, VoterGroup};
-use super::member_ref::{MemberRef, MemberState};
 use super::placement::Placement;
 use super::regions::StateMachineReport;
+use crate::model::member_ref::{MemberRef, MemberState};
 
 /// A member of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::member_ref::MemberRef;
 use super::region_copies::RegionPlan;
+use crate::model::member_ref::MemberRef;
 
 /// What a voter would keep if it continued the cluster alone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,7 @@ use hivemind_types::wire::timing::Timing;
 use serde::{Deserialize, Serialize};
 
 use super::actions::ActionOutcome;
-use super::integer::integer_in;
+use crate::model::integer::integer_in;
 
 /// The longest time in a request: one day.
 const MAX_MS: u64 = 86_400_000;

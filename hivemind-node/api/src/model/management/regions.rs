@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::comparison::CopyComparison;
 use super::fault_tolerance::{CopyProgress, VoterGroup};
-use super::member_ref::{MemberRef, MemberState};
 use super::placement::Placement;
+use crate::model::member_ref::{MemberRef, MemberState};
 
 /// The regions and the state machines of the cluster, with their state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::ActionOutcome;
+use crate::model::ActionOutcome;
 
 /// The HTTP routes whose server names include a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::member_ref::MemberRef;
 use super::members::VotingStatus;
 use super::problems::Problem;
+use crate::model::member_ref::MemberRef;
 
 /// The status of this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
