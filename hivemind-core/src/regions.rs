@@ -8,10 +8,10 @@ pub(crate) use hivemind_records::SNAPSHOT_VERSION;
 pub use hivemind_records::{
     Cancellation, ConsumerConfig, ConsumerScan, ConsumerStatus, DEFAULT_TABLE, Delivery, EVENTS,
     FailedRecord, GLOBAL, HeldLease, MAX_BODY_BYTES, MAX_STREAMS, NewRecord, RUNS_STREAM,
-    ReadStart, ReaderSecret, Record, RegionState, RegionTopic, Revision, Run, RunAnswer,
-    RunChanges, RunCommand, RunError, RunQuery, RunSummary, RunTable, Settlement, StreamConfig,
-    StreamName, StreamNameError, StreamStatus, Subject, SubjectError, SubjectFilter, TableCopy,
-    Target,
+    ReadStart, ReaderSecret, Record, RegionState, RegionTopic, Release, ReleaseResult, Revision,
+    Run, RunAnswer, RunChanges, RunCommand, RunError, RunQuery, RunSummary, RunTable, Settlement,
+    StreamConfig, StreamName, StreamNameError, StreamStatus, Subject, SubjectError, SubjectFilter,
+    TableCopy, Target,
 };
 
 use crate::groups::InstalledGroup;

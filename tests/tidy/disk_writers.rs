@@ -74,7 +74,7 @@ const WRITERS: &[(&str, Decision)] = &[
     ("runtime/src/runs/checked_copy.rs", Asks),
     ("runtime/src/runs/executor_task.rs", Small),
     ("runtime/src/runs/output_store.rs", Asks),
-    ("runtime/src/runs/rollout/boot.rs", Small),
+    ("runtime/src/runs/rollout/driver.rs", Small),
     ("runtime/src/runs/rollout/host_drain.rs", Small),
     ("server/src/state/credential_uses.rs", Small),
     ("server/src/state/last_backup.rs", Small),

@@ -78,7 +78,9 @@ pub use request::protection::{AUDIT_CHANGE, AUDIT_READ, LeftOut, prefix_meets_pa
 pub use request::queue::{QueueLength, QueueReport, QueuedBatch, QueuedEvent};
 pub use request::reply_parts::{Loss, PageStart};
 pub use request::retry::{RequestKey, RequestStep, Sender};
-pub use request::runs::{FileRefusal, ReplacedTurn, RolloutProgress, TurnChange, TurnOutlook};
+pub use request::runs::{
+    FileRefusal, Release, ReleaseResult, ReplacedTurn, RolloutProgress, TurnChange, TurnOutlook,
+};
 pub use request::runs::{RunAnswer, RunChanges, RunCommand, RunError, RunQuery};
 pub use request::session::{Session, SessionCommand};
 pub use request::transaction::{

@@ -27,6 +27,7 @@ mod proxy_handle;
 mod publishers;
 mod readable_routes;
 mod record_text;
+mod request_count;
 mod route_content;
 mod route_guard;
 mod route_history;
@@ -73,6 +74,7 @@ pub use proxy_handle::{
 };
 pub use publishers::{PublisherRuleError, PublisherRules};
 pub use readable_routes::readable_routes;
+pub use request_count::{ABANDONED_STATUS, REQUEST_HISTORY_SECONDS, RequestCount, RequestHistory};
 pub use route_content::{RouteContent, RouteExtension, describe_target};
 pub use route_guard::{ConfigVersion, Guard};
 pub use route_history::{

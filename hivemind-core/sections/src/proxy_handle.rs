@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::PublisherRules;
 use crate::automatic_certificates::{AutomaticCertificates, CertificateDemand};
+use crate::request_count::RequestHistory;
 use crate::route_history::HostRecords;
 
 /// The records that hosts lack, although a proxy uses their routes.
@@ -38,6 +39,13 @@ pub trait ProxyHandle: Send + Sync {
     /// # Errors
     /// Why nginx lacks the current configuration.
     fn route_states(&self) -> Result<Vec<RouteState>, String>;
+
+    /// The addresses of the instances that have had requests recently. `None` if the proxy counts
+    /// none.
+    fn requested_addresses(&self) -> Option<Vec<SocketAddr>>;
+
+    /// The requests that the proxy has sent to an address.
+    fn requests_to(&self, address: SocketAddr) -> Option<RequestHistory>;
 
     /// The includes and certificates that the proxy keeps in force.
     fn guard_states(&self) -> Vec<GuardState>;

@@ -13,18 +13,22 @@ pub(super) const ROLLOUT: &str = "rollout";
 pub(super) const REBOOT: &str = "rolling-reboot";
 
 /// Allows one signing key to use a method. As text: `METHOD=KEY`, or `*=KEY` for all methods.
+/// `rollout:SERVICE=KEY` limits all methods of the key to the rollouts of that service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AllowRule {
     /// The method. `None`: all.
     pub method: Option<MethodName>,
     /// The public key of the signer.
     pub key: PublicKey,
+    /// Only for the method `rollout`: the service to which it limits the key.
+    pub service: Option<String>,
 }
 
 /// A text is not an [`AllowRule`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error(
-    "expected METHOD=KEY, such as \"shellcommand=3f9c…\", with the 64 characters of the public key that `hivemind signing-key` prints"
+    "expected METHOD=KEY, such as \"shellcommand=3f9c…\", with the 64 characters of the public key that `hivemind signing-key` prints; \
+     in \"rollout:SERVICE=KEY\", write the service as `hivemind services` shows it"
 )]
 pub struct AllowRuleError;
 
@@ -38,6 +42,14 @@ impl FromStr for AllowRule {
             .split_once('=')
             .filter(|(_, key)| is_key(key))
             .ok_or(AllowRuleError)?;
+        let is_label = |text: &str| {
+            let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+            !text.is_empty() && text.chars().all(is_allowed)
+        };
+        let (method, service) = match method.split_once(':') {
+            Some((ROLLOUT, service)) if is_label(service) => (ROLLOUT, Some(service.to_owned())),
+            _ => (method, None),
+        };
         let method = if method == "*" {
             None
         } else {
@@ -48,6 +60,7 @@ impl FromStr for AllowRule {
         };
         Ok(AllowRule {
             method,
+            service,
             key: PublicKey(std::array::from_fn(byte)),
         })
     }
@@ -72,4 +85,10 @@ pub(super) fn allows(rules: &[AllowRule], key: PublicKey, permission: &str) -> b
     rules
         .iter()
         .any(|rule| rule.key == key && rule.method.as_ref().is_none_or(is_sufficient))
+}
+
+/// The services to whose rollouts a key is limited. Empty if it has no such limit.
+pub(super) fn services_of(rules: &[AllowRule], key: PublicKey) -> Vec<&str> {
+    let own = rules.iter().filter(|rule| rule.key == key);
+    own.filter_map(|rule| rule.service.as_deref()).collect()
 }

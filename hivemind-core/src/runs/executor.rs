@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_types::SmallMap;
-use hivemind_types::{is_bare_reboot, is_reboot};
+use hivemind_types::{is_bare_reboot, is_continuation, is_reboot};
 
-use super::allow_list::{AllowRule, REBOOT, ROLLOUT, allowed_keys, allows};
+use super::allow_list::{AllowRule, REBOOT, ROLLOUT, allowed_keys, allows, services_of};
 use super::journal::Journal;
 use crate::bounded_map::BoundedMap;
 use crate::duration_text;
@@ -41,8 +41,8 @@ pub enum ExecutorOutput {
     Report(RunReport),
     /// Replace the journal on disk, sync it, and call [`Executor::handle_saved`].
     Save(Vec<u8>),
-    /// Start the command, and call [`Executor::handle_end`] when it has ended. For a reboot, the
-    /// token 0 means that the turn has started before, and only its part after the boot remains.
+    /// Start the command, and call [`Executor::handle_end`] when it has ended. If the order
+    /// [is a continuation](is_continuation), the driver's saved turn decides whether a command starts.
     Start(Order),
     /// End the command with this nonce early. Its result is [`End::Cancelled`].
     Stop(u128),
@@ -119,7 +119,7 @@ impl Executor {
                 "this host had the same signed run before, as {}",
                 entry.id
             )),
-            (_, Some(Active::Starting(..)), Step::Stop { .. }) => {
+            (_, Some(Active::Starting(own, _)), Step::Stop { .. }) if !is_continuation(own) => {
                 return self.handle_end(nonce, TargetResult::new(End::Cancelled, ""));
             }
             (_, Some(Active::Starting(..)), _) => return,
@@ -188,12 +188,15 @@ impl Executor {
             return self.report(&order, Progress::ended(not_started(End::Refused, reason)));
         }
         let spec = &order.run.request.spec;
-        let is_killed = matches!(order.step, Step::Stop { kills: true, .. });
-        if is_reboot(spec) && self.journal.get(nonce).is_some() && !is_killed {
-            return self.continue_after_reboot(order, starts);
+        if spec.rollout.is_some() && self.journal.get(nonce).is_some() {
+            return self.continue_turn(order, starts);
         }
-        // The command of a reboot may have rebooted the host itself, so it never starts again.
-        let retries = if is_reboot(spec) { 0 } else { spec.retries };
+        // Only the saved turn knows how far a rollout has got, and whether its host has rebooted.
+        let retries = if spec.rollout.is_some() {
+            0
+        } else {
+            spec.retries
+        };
         let may_start = starts <= retries.into()
             || self
                 .settings
@@ -211,12 +214,14 @@ impl Executor {
         self.handle_end(nonce, result);
     }
 
-    /// Starts the second part of a reboot, which only waits for the checks and resumes the host. It
-    /// is safe to repeat, also after the expiry. The token 0 tells it from the first part.
-    fn continue_after_reboot(&mut self, mut order: Order, starts: u16) {
-        let token = u64::from(self.settings.has_bug(InjectedBug::RebootRepeated));
-        order.step = Step::Start { token };
-        self.start(order, starts);
+    /// Continues a turn that a former process has begun, also after the expiry. That is not another
+    /// start of its command.
+    fn continue_turn(&mut self, mut order: Order, starts: u16) {
+        if !matches!(order.step, Step::Stop { kills: true, .. }) {
+            let token = u64::from(self.settings.has_bug(InjectedBug::RebootRepeated));
+            order.step = Step::Start { token };
+        }
+        self.start(order, starts.saturating_sub(1));
     }
 
     /// Checks that an allowed key has signed this command for this host.
@@ -231,7 +236,16 @@ impl Executor {
                  root, that table is in /etc/hivemind-commands.toml, and hivemind-commands.socket must be started"
             ));
         }
-        if is_reboot(&request.spec) {
+        let services = services_of(rules, key);
+        if !services.is_empty() {
+            let rollout = request.spec.rollout.as_ref();
+            if !rollout.is_some_and(|own| !own.reboots && services.contains(&&*own.service)) {
+                return Err(format!(
+                    "this host allows this key only rollouts of {}; see `allow` in its [commands]",
+                    services.join(", ")
+                ));
+            }
+        } else if is_reboot(&request.spec) {
             if !allows(rules, key, REBOOT) {
                 return Err(format!(
                     "this host does not allow reboots for this key; add \"{REBOOT}={key}\" to `allow` in \
@@ -299,10 +313,9 @@ impl Executor {
         {
             let nonce = order.run.request.nonce;
             if let Err(error) = &result {
-                let is_retry = self
-                    .journal
-                    .get(nonce)
-                    .is_some_and(|entry| entry.starts > 1);
+                let entry = self.journal.get(nonce);
+                let is_retry =
+                    is_continuation(&order) || entry.is_some_and(|entry| entry.starts > 1);
                 self.handle_end(
                     nonce,
                     TargetResult::new(

@@ -20,7 +20,7 @@
 //! | `rollout_turns` | voters | orders the rollouts, and their hosts |
 //! | `absences` | voters | lets deploys pass a turn whose host is absent, and ends those of a reboot |
 //! | `departures` | voters | ends the runs of ephemeral hosts that are gone |
-//! | `missed_rollouts` | voters | reports the hosts that have returned after their turn has expired |
+//! | `stale_releases` | voters | reports the hosts that lack the current release of a service |
 //! | `relay` | all members | passes steps to neighbors and to the driver, and reports back to the voter |
 //! | `requests` | all members | asks voters for the admitted hosts, and through them for output |
 //! | `executor` | outside the machine | decides on a host what starts. The package runs it in a service of its own |
@@ -31,10 +31,10 @@ mod departures;
 mod dispatcher;
 mod executor;
 mod journal;
-pub(crate) mod missed_rollouts;
 mod relay;
 mod requests;
 mod rollout_turns;
+pub(crate) mod stale_releases;
 #[cfg(test)]
 mod tests;
 mod voter_view;

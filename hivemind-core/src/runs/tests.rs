@@ -6,7 +6,7 @@ use std::sync::Arc;
 use hivemind_membership::fixture::FakeKeys;
 use hivemind_records::wire::encode_operation;
 use hivemind_records::{Operation, Rollouts, TurnOutlook};
-use hivemind_types::is_after_reboot;
+use hivemind_types::is_continuation;
 
 use super::journal::MAX_ENTRIES;
 use super::*;
@@ -134,7 +134,7 @@ impl TestHost {
                             .is_some(),
                         "the journal is on disk first"
                     );
-                    self.starts += usize::from(!is_after_reboot(&order));
+                    self.starts += usize::from(!is_continuation(&order));
                 }
                 ExecutorOutput::Stop(_) => {}
             }

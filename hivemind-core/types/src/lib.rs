@@ -62,5 +62,7 @@ pub use replication::stream_name::{
 pub use ship_interest::{ShipInterest, UsedPart};
 pub use small_map::SmallMap;
 pub use turn_plan::{Standing, Substitutes, TurnFacts, TurnPlan, plan_turn};
-pub use wire::reboot::{is_after_reboot, is_bare_reboot, is_reboot};
-pub use wire::rollout::{RolloutExt, drained_label, idle_label, standing_of};
+pub use wire::reboot::{is_bare_reboot, is_continuation, is_reboot};
+pub use wire::rollout::{
+    RolloutExt, drained_label, idle_label, is_release_name, release_label, releases_of, standing_of,
+};

@@ -5,6 +5,8 @@
 #![cfg_attr(not(feature = "schema"), allow(dead_code, unused_imports))]
 
 mod anonymous;
+#[cfg(feature = "http")]
+pub mod command_text;
 mod consul_switch;
 pub mod key_escape;
 mod lock_name;

@@ -40,6 +40,7 @@ use crate::import::switch::ConsulSubcommand;
 use crate::recovery::backup::BackupArgs;
 use crate::recovery::recover::RecoverArgs;
 use crate::recovery::restore::RestoreArgs;
+use crate::remote_exec::releases::{ReleasesArgs, RollbackArgs};
 use crate::remote_exec::run::RunArgs;
 use crate::remote_exec::runs::RunsArgs;
 use crate::remote_exec::serve_commands::ServeCommandsArgs;
@@ -313,12 +314,20 @@ Exit status:
 
 Example:
   hivemind run --on 'web*' -- uptime
-  hivemind run --rollout web --replace -- /srv/deploy v41
   hivemind run --reboot --all")]
     Run(Box<RunArgs>),
     /// List the last runs, or show, follow or cancel one
     #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]
     Runs(RunsArgs),
+    /// List the releases of a service, with their results and authors
+    #[command(after_help = "Examples:\n  hivemind releases web\n  hivemind releases web --current")]
+    Releases(ReleasesArgs),
+    /// Return a service to an earlier release
+    ///
+    /// Shows the command of that release's rollout, and repeats it with --replace and your
+    /// signature. Your key, or one that you name with --trust, must have signed the original.
+    #[command(after_help = "Examples:\n  hivemind rollback web\n  hivemind rollback web v41")]
+    Rollback(RollbackArgs),
     /// Print your public key for `hivemind run`, creating the key pair if needed
     #[command(after_help = "Example:\n  hivemind signing-key")]
     SigningKey(SigningKeyArgs),

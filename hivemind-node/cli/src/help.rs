@@ -38,7 +38,10 @@ const GROUPS: [(&str, &str); 6] = [
         "Data",
         "kv stream consumer queue lock once session logs region",
     ),
-    ("Commands on hosts", "run runs signing-key"),
+    (
+        "Commands on hosts",
+        "run runs releases rollback signing-key",
+    ),
     ("Recovery", "backup restore recover recovery-key"),
 ];
 

@@ -42,7 +42,7 @@ use self::data::{consumers, hooks, kv, lock, logs, regions, registry, streams};
 use self::error::CliError;
 pub use self::help::{command_names, is_command};
 use self::recovery::{backup, recover, restore};
-use self::remote_exec::{run, runs, serve_commands, signing_key};
+use self::remote_exec::{releases, run, runs, serve_commands, signing_key};
 use self::services::{configs, explain, own_services, watch};
 use self::setup::{check, doctor, init, install_nginx, join, settings};
 use self::terminal::printer::{self, Printer};
@@ -170,6 +170,8 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::Srv { subcommand } => registry::srv(&client()?, subcommand, printer).await,
         CliSubcommand::Run(args) => run::run(client()?, args, printer).await,
         CliSubcommand::Runs(args) => runs::runs(client()?, args, printer).await,
+        CliSubcommand::Releases(args) => releases::releases(client()?, args, printer).await,
+        CliSubcommand::Rollback(args) => releases::rollback(client()?, args, printer).await,
         CliSubcommand::SigningKey(args) => signing_key::show(args, printer),
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(client()?, args, printer).await,

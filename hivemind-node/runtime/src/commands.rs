@@ -50,6 +50,8 @@ pub struct Call {
     /// In a rollout with [`is_per_instance`](hivemind_core::wire::run::Rollout::is_per_instance): the
     /// id of the instance to change, and its port or 0.
     pub instance: Option<(String, u16)>,
+    /// In a rollout: the name of its release.
+    pub release: Option<String>,
     pub(crate) output: mpsc::Sender<Vec<u8>>,
 }
 

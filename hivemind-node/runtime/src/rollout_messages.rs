@@ -2,16 +2,17 @@
 //! it arrives twice.
 //!
 //! The root service can be older than the daemon, so the released messages cannot grow. A request
-//! has its [`Scope`] beside it, and a reply its [`Details`].
+//! has its [`Scope`] beside it, and a reply its [`Details`] or its [`Observation`].
 
 use std::collections::BTreeSet;
 
 use hivemind_core::wire::run::RunId;
 use hivemind_records::RolloutProgress;
+use hivemind_sections::RequestCount;
 use hivemind_types::{Standing, Substitutes};
 use serde::{Deserialize, Serialize};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Action {
     Read,
     /// Also asks the readers, and counts the connections.
@@ -34,19 +35,69 @@ pub(crate) enum Action {
     Undrain,
     /// A read for the verdict on a release.
     Verify,
-    /// A read that keeps the checks of a resumed release running often.
+    /// A read. Only a turn that version 0.1.5 has begun sends it, like `DrainFaulty`.
     Watch,
-    /// Like `Abandon`, for a release that has failed after its resume. Otherwise it does nothing.
     DrainFaulty,
     /// Lets another host have the slot of this turn.
     Pause,
     /// Takes the slot back, if it is free.
     Continue,
+    Observe(WatchRequest),
+    /// Records that the instances have the release with this name.
+    SetRelease(String),
+    /// Like `Abandon`, but only if clients get a healthy instance instead. Otherwise it does nothing.
+    DrainIfReplaced,
+    /// Tells the region that the release has failed after the success of its turn, with the reason.
+    Fail(String),
+}
+
+/// What a turn wants to know about its release.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct WatchRequest {
+    /// The daemon watches all instances but these. `None`: it watches none.
+    pub(crate) unchanged: Option<BTreeSet<String>>,
+    /// Whether their checks run often for another moment.
+    pub(crate) hurries_checks: bool,
+    pub(crate) counts_requests: bool,
+    pub(crate) asks_region: bool,
+}
+
+/// The reply to a [`WatchRequest`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Observation {
+    /// What has failed since the last request.
+    pub(crate) fault: Option<Fault>,
+    pub(crate) traffic: Option<Vec<Series>>,
+    pub(crate) progress: Option<RolloutProgress>,
+}
+
+/// A failure of changed instances after their resume.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Fault {
+    /// For people.
+    pub(crate) reason: String,
+    /// The ids of the watched instances that have not failed.
+    pub(crate) unaffected: BTreeSet<String>,
+    /// Whether other instances have done better, which rules out a cause that is common to all.
+    pub(crate) is_compared: bool,
+}
+
+/// The requests that one proxy has sent to an instance of this host, or to several on other hosts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Series {
+    /// `None` for other hosts.
+    pub(crate) id: Option<String>,
+    /// Whether this rollout has changed them.
+    pub(crate) is_changed: bool,
+    /// Whether they are in rotation.
+    pub(crate) is_served: bool,
+    /// The seconds in which requests began, each with its age.
+    pub(crate) seconds: Vec<(u32, RequestCount)>,
 }
 
 /// The instances of the service that a request is not about, by their ids. Any new instance belongs
 /// to the current step, because a release can register under another id.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Scope {
     pub(crate) others: BTreeSet<String>,
     /// Those of `others` that the turn has not changed yet.
@@ -75,7 +126,7 @@ pub(crate) struct Details {
     pub(crate) last_instance_of: Option<String>,
     /// After a guard or a resume, if the region has responded.
     pub(crate) progress: Option<RolloutProgress>,
-    /// What has failed since the turn has resumed it, for people.
+    /// After a survey in a reboot: what has failed since the resume, for people.
     pub(crate) fault: Option<String>,
     /// After a pause or its end: whether the region has agreed.
     pub(crate) is_accepted: bool,
@@ -161,6 +212,8 @@ pub(crate) struct ServiceState {
     pub(crate) connections: usize,
     #[serde(skip)]
     pub(crate) details: Details,
+    #[serde(skip)]
+    pub(crate) observation: Option<Observation>,
 }
 
 /// The daemon cannot count the connections. This is a number, so that an executor of an older
@@ -203,11 +256,11 @@ const MAX_QUOTED_OUTPUT: usize = 140;
 pub(crate) fn advice(service: &str, is_drained: bool) -> String {
     if is_drained {
         format!(
-            "{service} stays drained here. Roll back with --replace, or repair the release and retry: \
+            "{service} stays drained here. Run `hivemind rollback {service}`, or repair the release and retry: \
              either starts with this host"
         )
     } else {
-        "roll back with --replace, or repair the release and retry".to_owned()
+        format!("run `hivemind rollback {service}`, or repair the release and retry")
     }
 }
 

@@ -14,7 +14,7 @@ use hivemind_core::wire::site::HostDatacenter;
 use hivemind_runtime::NodeHandle;
 use hivemind_services::timeline::{JOURNAL_FILE, Journal};
 use hivemind_services::web_hooks::{DelivererSettings, WebHookDeliveries};
-use hivemind_services::{history, lost_services, own_datacenter, revoked_services};
+use hivemind_services::{history, lost_services, own_datacenter, requests, revoked_services};
 use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
@@ -332,10 +332,13 @@ async fn report_services(app: Arc<AppState>) {
         app.stuck_templates
             .follow(|symptoms| app.handle.report_symptoms("templates", symptoms))
     };
+    let mut of_requests = app.handle.supervisor("looks for failing requests");
+    let report_requests = || requests::report(&app.handle, &app.catalog);
     let report_lost = || lost_services::report(app.handle.clone(), &app.catalog);
     tokio::select! {
         () = async { while of_revoked.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
         () = async { while of_templates.must_restart(report_templates(), app.handle.stopping()).await {} } => {}
+        () = async { while of_requests.must_restart(report_requests(), app.handle.stopping()).await {} } => {}
         () = async { while of_lost.must_restart(report_lost(), app.handle.stopping()).await {} } => {}
         () = shutdown.stopped() => {}
     }

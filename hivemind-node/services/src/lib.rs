@@ -12,6 +12,7 @@ pub mod history;
 pub mod lost_services;
 pub mod own_datacenter;
 pub mod region_copies;
+pub mod requests;
 pub mod revoked_services;
 pub mod syslog;
 pub mod timeline;

@@ -105,6 +105,11 @@ fn settings() -> Vec<Setting> {
         ),
         Setting::new("http2", true, "Whether clients can use HTTP/2 over TLS."),
         Setting::new(
+            "count_requests",
+            true,
+            "Whether nginx reports each request to the daemon, so that rollouts and `hivemind services` see errors.",
+        ),
+        Setting::new(
             "quiet_time",
             "100 ms",
             "nginx is reloaded when nothing has changed for this time. 0 s to 1 min.",
@@ -189,6 +194,9 @@ fn create(settings: &RoleSettings) -> Result<InstalledRole, SettingError> {
     let mut proxy = Proxy::new(installed_by, delays);
     proxy.clients = clients;
     proxy.includes = Some(includes);
+    if settings.contains("count_requests") {
+        proxy.counts_requests = settings.get("count_requests", SettingValue::boolean)?;
+    }
     Ok((Nginx, proxy).into())
 }
 

@@ -4,16 +4,18 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use hivemind_sections::{
     AUTOMATIC_CERTIFICATE, AutomaticCertificates, CertificateDemand, GuardState, MissingRecords,
-    ProxyHandle, PublisherRules, RouteContent, RouteState, RouteVerdict, is_server_name_of,
+    ProxyHandle, PublisherRules, RequestHistory, RouteContent, RouteState, RouteVerdict,
+    is_server_name_of,
 };
 use tokio::sync::{Notify, watch};
 
 use crate::data::{HostRoutes, NearRoutes};
 use crate::guards::GuardReport;
+use crate::request_socket::RequestCounter;
 use crate::route_faults::RouteFaults;
 use crate::settings::certificate_entry;
 
@@ -41,6 +43,8 @@ pub(crate) struct Handle {
     /// The keys of the guards that an operator has released, until the task has read them.
     pub(crate) releases: watch::Sender<Vec<String>>,
     pub(crate) certificates: watch::Sender<Option<Arc<AutomaticCertificates>>>,
+    /// Empty unless nginx reports its requests.
+    pub(crate) requests: Arc<OnceLock<Arc<RequestCounter>>>,
 }
 
 impl Handle {
@@ -89,6 +93,14 @@ impl ProxyHandle for Handle {
         let installed = self.installed.borrow().clone();
         let installed = installed.ok_or("it has not configured nginx since its start")?;
         Ok(installed.states())
+    }
+
+    fn requested_addresses(&self) -> Option<Vec<SocketAddr>> {
+        Some(self.requests.get()?.addresses())
+    }
+
+    fn requests_to(&self, address: SocketAddr) -> Option<RequestHistory> {
+        self.requests.get()?.history(address)
     }
 
     fn guard_states(&self) -> Vec<GuardState> {

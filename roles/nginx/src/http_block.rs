@@ -1,6 +1,7 @@
 //! The settings in the operator's block `http` to which our servers adapt.
 
 use crate::buffer_sizes::BufferSizes;
+use crate::request_log::OwnLog;
 
 /// What the operator's own files set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -15,6 +16,7 @@ pub(crate) struct HttpBlock {
     /// Whether they do so because of `ignore_invalid_headers off`.
     pub(crate) passes_invalid_headers: bool,
     pub(crate) buffers: BufferSizes,
+    pub(crate) access_log: OwnLog,
 }
 
 #[cfg(feature = "io")]
@@ -33,6 +35,11 @@ impl HttpBlock {
             self.passes_invalid_headers |= name == "ignore_invalid_headers" && value == "off";
             self.has_cache_key |= name == "proxy_cache_key";
             self.buffers.set(words);
+            self.access_log = self.access_log.max(match (name.as_str(), value.as_str()) {
+                ("access_log", "off") => OwnLog::Off,
+                ("access_log", _) => OwnLog::Configured,
+                _ => OwnLog::Default,
+            });
         }
     }
 }

@@ -282,7 +282,14 @@ fn inherit(block: &[Directive<'_>], path: &str, is_in_content: bool, text: &mut 
 }
 
 /// Writes the directives of one block of the file, and those of `ours` that they leave in force.
-fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &mut String) {
+/// `request_log` is our directive `access_log`.
+fn merge(
+    ours: &[&Directive<'_>],
+    file: &[Directive<'_>],
+    request_log: Option<&str>,
+    depth: usize,
+    text: &mut String,
+) {
     let indent = "    ".repeat(depth);
     let mut kept = ours.to_vec();
     let mut file = Vec::from_iter(file);
@@ -312,6 +319,19 @@ fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &m
     for directive in first {
         let _ = writeln!(text, "{indent}{}", directive.text);
     }
+    let is_log = |directive: &&Directive<'_>| directive.name() == "access_log";
+    if let Some(request_log) = request_log
+        && file.iter().any(is_log)
+    {
+        // With our directive alone, the block neither inherits nor has a log of the operator.
+        if file
+            .iter()
+            .any(|own| own.head.words == ["access_log", "off"])
+        {
+            file.retain(|directive| !is_log(directive));
+        }
+        let _ = writeln!(text, "{indent}{request_log}");
+    }
     for line in gateway_parameters(&kept, &file) {
         let _ = writeln!(text, "{indent}{line}");
     }
@@ -328,7 +348,7 @@ fn merge(ours: &[&Directive<'_>], file: &[Directive<'_>], depth: usize, text: &m
             inherited.retain(|outer| adds_header && outer.name() == "add_header");
         }
         let _ = writeln!(text, "{indent}{head}");
-        merge(&inherited, &body, depth + 1, text);
+        merge(&inherited, &body, request_log, depth + 1, text);
         let _ = writeln!(text, "{indent}}}");
     }
     for directive in last {
@@ -363,12 +383,18 @@ fn gateway_parameters(headers: &[&Directive<'_>], file: &[&Directive<'_>]) -> Ve
 }
 
 /// The content of a location. Only the location of a prefix can have further locations in it.
-fn with_include(ours: &str, marker: &str, directives: &str, is_prefix: bool) -> String {
+fn with_include(
+    ours: &str,
+    marker: &str,
+    directives: &str,
+    is_prefix: bool,
+    request_log: Option<&str>,
+) -> String {
     let ours = parse(ours);
     let mut file = parse(directives);
     file.retain(|directive| is_prefix || directive.name() != "location");
     let mut text = format!("        {marker}\n");
-    merge(&Vec::from_iter(&ours), &file, 2, &mut text);
+    merge(&Vec::from_iter(&ours), &file, request_log, 2, &mut text);
     let _ = writeln!(text, "        {END_MARKER}");
     text
 }
@@ -377,14 +403,15 @@ fn with_include(ours: &str, marker: &str, directives: &str, is_prefix: bool) -> 
 pub(crate) fn with_functions(mut template: Template) -> Template {
     template.add_function("with_include", |arguments| {
         let merged = || {
-            let [ours, include, is_prefix] = arguments else {
+            let [ours, include, is_prefix, rest @ ..] = arguments else {
                 return None;
             };
             let marker = include["marker"].as_str()?;
             let directives = include["directives"].as_str()?;
             let ours = ours.as_str()?;
             let is_prefix = is_prefix.as_bool()?;
-            Some(with_include(ours, marker, directives, is_prefix).into())
+            let request_log = rest.first().and_then(|log| log["directive"].as_str());
+            Some(with_include(ours, marker, directives, is_prefix, request_log).into())
         };
         merged().ok_or_else(|| "pass a text, `location.include`, and true or false".to_owned())
     });

@@ -36,6 +36,11 @@ mod protections;
 #[cfg(feature = "io")]
 mod proxy;
 mod render;
+#[cfg(feature = "io")]
+mod request_counts;
+mod request_log;
+#[cfg(feature = "io")]
+mod request_socket;
 mod role;
 mod route_faults;
 #[cfg(feature = "io")]

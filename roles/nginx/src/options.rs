@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::forwarding_headers::ForwardingHeaders;
 use crate::http_block::HttpBlock;
+use crate::request_log::RequestLog;
 
 /// Settings for the connections of clients.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,6 +101,8 @@ pub(crate) struct TemplateOptions {
     /// The directives for the sizes of the buffers.
     buffer_sizes: String,
     forwarding_headers: ForwardingHeaders,
+    /// `None` unless the daemon counts requests.
+    pub(crate) request_log: Option<RequestLog>,
 }
 
 impl TemplateOptions {
@@ -135,6 +138,7 @@ impl TemplateOptions {
             passes_invalid_headers: http.passes_invalid_headers,
             buffer_sizes: http.buffers.directives(),
             forwarding_headers: ForwardingHeaders::new(!settings.trusted_proxies.is_empty()),
+            request_log: None,
         }
     }
 

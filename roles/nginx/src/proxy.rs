@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use hivemind_types::role::{
 use hivemind_types::{ExpectedDuring, ProblemSeverity, Symptom};
 use parking_lot::Mutex;
 use tokio::sync::watch;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval, sleep, sleep_until};
 
 use crate::data::{Instance, NearRoutes, ProxyData};
@@ -27,6 +28,7 @@ use crate::install::program::ProgramError;
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::render::RenderError;
+use crate::request_socket::{self, RequestCounter, SYSTEMD_SOCKET};
 use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};
 use crate::saved_certificates::SavedCertificates;
@@ -79,6 +81,8 @@ pub struct Proxy {
     pub(crate) clients: ClientSettings,
     /// The setting `includes`. Without it, an edit applies at the next check.
     pub(crate) includes: Option<PathBuf>,
+    /// The setting `count_requests`.
+    pub(crate) counts_requests: bool,
     running: Option<(watch::Sender<Arc<ProxyState>>, JoinHandle<()>)>,
     counters: Arc<Mutex<Counters>>,
     /// Gets the [problems](ProxyState::problems) of each state.
@@ -111,6 +115,7 @@ impl Proxy {
             installed_by: Some(installed_by),
             clients: ClientSettings::default(),
             includes: None,
+            counts_requests: true,
             running: None,
             counters: Arc::default(),
             state_problems: ProblemReporter::new(drop),
@@ -123,7 +128,7 @@ impl Apply<ProxyState> for Proxy {
     type Error = Infallible;
 
     async fn start(&mut self, node: RoleContext) -> Result<(), Infallible> {
-        let target = match self.installed_by.take().expect("the role is started once") {
+        let mut target = match self.installed_by.take().expect("the role is started once") {
             InstalledBy::Daemon(installer) => Target::Own(installer),
             InstalledBy::Service(content) => Target::Service(Box::new(ServiceClient::new(
                 content,
@@ -132,6 +137,12 @@ impl Apply<ProxyState> for Proxy {
                 &node.data_dir.clone().unwrap_or_default(),
             ))),
         };
+        if self.counts_requests {
+            match target.count_requests() {
+                Ok(counter) => drop(self.handle.requests.set(counter)),
+                Err(error) => tracing::warn!(%error, "cannot count the requests of nginx"),
+            }
+        }
         let (sender, states) = watch::channel(Arc::default());
         let sources = ProblemSources::new(node.problems);
         self.state_problems = sources.source();
@@ -155,7 +166,7 @@ impl Apply<ProxyState> for Proxy {
             let mut supervisor = sources.supervisor("configures nginx");
             let mut states = task.states.clone();
             while supervisor
-                .must_restart(task.run(), async {
+                .must_restart(task.run_and_count(), async {
                     while states.changed().await.is_ok() {}
                 })
                 .await
@@ -346,6 +357,35 @@ impl Target {
         }
     }
 
+    /// Opens the socket for the reports of nginx, and adds it to the next configuration.
+    fn count_requests(&mut self) -> io::Result<Arc<RequestCounter>> {
+        let (socket, path) = match (request_socket::inherited(), &*self) {
+            (Some(socket), _) => (socket, PathBuf::from(SYSTEMD_SOCKET)),
+            (None, Target::Own(installer)) => {
+                let path = installer.own_request_socket();
+                (request_socket::bind(&path)?, path)
+            }
+            (None, Target::Service(_)) => {
+                return Err(io::Error::other(
+                    "the daemon has started without hivemind-requests.socket",
+                ));
+            }
+        };
+        let counter = RequestCounter::new(socket)?;
+        match self {
+            Target::Own(installer) => installer.request_socket = Some(path.display().to_string()),
+            Target::Service(client) => client.counts_requests = true,
+        }
+        Ok(counter)
+    }
+
+    fn worker_user(&self) -> Option<u32> {
+        match self {
+            Target::Own(installer) => installer.worker_user,
+            Target::Service(client) => client.worker_user,
+        }
+    }
+
     fn settings(&mut self) -> &mut ConfigSettings {
         match self {
             Target::Own(installer) => &mut installer.content,
@@ -404,6 +444,19 @@ struct Task {
 }
 
 impl Task {
+    async fn run_and_count(&mut self) {
+        let Some(counter) = self.handle.requests.get().cloned() else {
+            return self.run().await;
+        };
+        let mut counting = JoinSet::new();
+        // Not supervised: a panic is passed on to the supervisor of this task.
+        counting.spawn(async move { counter.run().await });
+        tokio::select! {
+            () = self.run() => {}
+            _ = counting.join_all() => {}
+        }
+    }
+
     /// Runs until the sender of the states is dropped.
     async fn run(&mut self) {
         // `None` until nginx has a configuration with the current settings.
@@ -463,6 +516,10 @@ impl Task {
             let guards = self.follow_guards(&state, &mut routing);
             let result = self.target.install(&routing).await;
             self.handle.guards.send_replace(guards);
+            if let Some((counter, user)) = self.handle.requests.get().zip(self.target.worker_user())
+            {
+                counter.set_worker_user(user);
+            }
             retry = match result {
                 Ok(result) => {
                     if result.is_reloaded {

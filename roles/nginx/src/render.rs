@@ -62,6 +62,9 @@ pub fn render(config: &ProxyConfig, template: &Template) -> Result<ConfigText, R
 
 /// Completes the text of a template.
 pub(crate) fn with_generation(mut text: String, config: &ProxyConfig) -> ConfigText {
+    if let Some(log) = &config.options.request_log {
+        log.add_to(&mut text);
+    }
     let generation = short_hash(text.as_bytes());
     // Not part of the template, so that an operator's template cannot omit it.
     let listen: String = config

@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep};
 use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
 use crate::options::ClientSettings;
+use crate::request_socket::SYSTEMD_SOCKET;
 use crate::route_faults::RouteFaults;
 use crate::settings::ConfigSettings;
 
@@ -57,6 +58,9 @@ struct Request {
     /// The setting `includes`.
     #[serde(default)]
     includes: Option<PathBuf>,
+    /// Whether the daemon reads [`SYSTEMD_SOCKET`].
+    #[serde(default)]
+    counts_requests: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -69,6 +73,9 @@ struct Response {
     first_expiry: Option<u64>,
     #[serde(default)]
     faults: RouteFaults,
+    /// See [`Installer::worker_user`].
+    #[serde(default)]
+    worker_user: Option<u32>,
 }
 
 /// The daemon's side.
@@ -78,7 +85,9 @@ pub(crate) struct ServiceClient {
     clients: ClientSettings,
     includes: Option<PathBuf>,
     request_file: PathBuf,
+    pub(crate) counts_requests: bool,
     /// From the last response.
+    pub(crate) worker_user: Option<u32>,
     pub(crate) first_expiry: Option<u64>,
     pub(crate) faults: RouteFaults,
 }
@@ -95,6 +104,8 @@ impl ServiceClient {
             clients,
             includes,
             request_file: data_dir.join(REQUEST_FILE),
+            counts_requests: false,
+            worker_user: None,
             first_expiry: None,
             faults: RouteFaults::default(),
         }
@@ -115,6 +126,7 @@ impl ServiceClient {
             data: data.clone(),
             near: near.clone(),
             includes: self.includes.clone(),
+            counts_requests: self.counts_requests,
         };
         let bytes =
             serde_json::to_vec(&request).expect("a request consists of strings, numbers and lists");
@@ -124,6 +136,7 @@ impl ServiceClient {
             .ok_or(InstallError::NoService)?;
         self.first_expiry = response.first_expiry;
         self.faults = response.faults;
+        self.worker_user = response.worker_user;
         response.result.map_err(InstallError::Service)
     }
 }
@@ -205,6 +218,7 @@ pub async fn serve_requests(
             return result.map_err(InstallError::Service);
         }
         let mut first_expiry = None;
+        let mut worker_user = None;
         let mut faults = RouteFaults::default();
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
@@ -213,10 +227,12 @@ pub async fn serve_requests(
                 if let Some(directory) = request.includes {
                     installer.include_files.set_requested_directory(directory);
                 }
+                installer.request_socket = request.counts_requests.then(|| SYSTEMD_SOCKET.into());
                 let result = installer
                     .install_with_near_routes(&request.data, &request.near)
                     .await;
                 first_expiry = installer.first_expiry;
+                worker_user = installer.worker_user;
                 faults = installer.faults;
                 result.map_err(|error| error.to_string())
             }
@@ -228,6 +244,7 @@ pub async fn serve_requests(
             result,
             first_expiry,
             faults,
+            worker_user,
         })
         .expect("a response consists of strings and lists");
         replace(response_file, &response, 0o644)?;

@@ -230,7 +230,7 @@ mod tests {
             index: 9,
             time: Timestamp(1),
             voters: BTreeSet::new(),
-            digests: BTreeMap::new(),
+            digests: SmallMap::new(),
             trusted,
             unseen: BTreeSet::new(),
         };

@@ -251,7 +251,10 @@ impl Applier<'_> {
                 self.data.queues.add_credential(&host, credential, now)
             }
             Operation::BeginRules { rules } => self.data.begin_rules(rules),
-            Operation::BeginJobRules {} => self.data.streams.begin_job_rules(),
+            Operation::BeginJobRules {} => {
+                self.data.streams.begin_job_rules();
+                self.data.runs.has_job_rules = self.data.streams.rules() >= Rules::Jobs;
+            }
             Operation::BeginTerm {} => self.data.postpone(if before == Timestamp(0) {
                 0
             } else {

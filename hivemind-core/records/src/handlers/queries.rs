@@ -18,7 +18,8 @@ use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
     BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, OtherTurns, QueueCredentials,
-    ReadRunFile, ReceivedBytes, ReplacedTurns, StartPage, UntouchedTargets, WrittenQueueIds,
+    ReadRunFile, ReceivedBytes, Releases, ReplacedTurns, StartPage, UntouchedTargets,
+    WrittenQueueIds,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -452,6 +453,10 @@ impl<'a> Reader<'a> {
             }
             Query::ReplacedTurns { id } => {
                 Reply::to::<ReplacedTurns>(&Rollouts(&self.data.runs).replaced_turns(*id))
+            }
+            Query::Releases { service } => {
+                let is_up = |host: &_| access.is_up(host);
+                Reply::to::<Releases>(&self.data.runs.releases(service, is_up))
             }
             Query::UntouchedTargets { ids } => {
                 Reply::to::<UntouchedTargets>(&untouched_targets::count(&self.data.runs, ids))

@@ -78,6 +78,7 @@ impl Query {
             | Query::ReceivedBytes { .. }
             | Query::KeptOutput { .. }
             | Query::ReplacedTurns { .. }
+            | Query::Releases { .. }
             | Query::UntouchedTargets { .. } => Some(RUNS_STREAM),
             _ => None,
         }

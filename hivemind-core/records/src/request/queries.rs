@@ -18,7 +18,8 @@ use super::entries::{Entries, EntryQuery};
 use super::queue::{CredentialsByHost, QueueReport};
 use super::reply_parts::{Loss, Page, PageStart, Readiness};
 use super::retry::{RequestKey, RequestStep};
-use super::runs::{ReplacedTurn, RolloutProgress, RunChanges, TurnOutlook};
+use super::rules::Rules::Jobs;
+use super::runs::{Release, ReplacedTurn, RolloutProgress, RunChanges, TurnOutlook};
 use super::transaction::{Outcome, Transaction};
 use super::untouched_count::UntouchedCount;
 use super::wait_queue::{Ticket, Turn, Wanted};
@@ -203,6 +204,11 @@ requests! {
     /// The turns of earlier rollouts that a rollout has replaced.
     ReplacedTurns { id: RunId } -> Vec<ReplacedTurn> {
         wire: 35, right: On(&RUNS, Right::Read), retry: WithQuorum
+    }
+
+    /// The last rollouts of a service, the newest first.
+    Releases { service: String } -> Vec<Release> {
+        wire: 71, rules: Jobs, right: On(&RUNS, Right::Read), retry: WithQuorum
     }
 
     /// How many targets of these runs have ended before their command started.

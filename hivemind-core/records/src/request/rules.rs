@@ -11,7 +11,8 @@ pub enum Rules {
     Sessions,
     /// Repairs, idempotency records, queued events and long subjects. Limits work in small steps.
     Records3,
-    /// Consumers forget no failed record. It needs the feature `v0-2-0`, and has its own operation,
+    /// Consumers forget no failed record, releases have names, and a rollback waits for no other
+    /// service. It needs the feature `v0-2-0`, and has its own operation,
     /// [`BeginJobRules`](super::Operation::BeginJobRules).
     Jobs,
 }

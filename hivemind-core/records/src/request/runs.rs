@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use hivemind_types::ids::NodeName;
+use hivemind_types::time::Timestamp;
 use hivemind_types::wire::access::CredentialId;
 use hivemind_types::wire::grants::Right;
 use hivemind_types::wire::host_selector::HostDescription;
@@ -154,6 +155,36 @@ pub struct ReplacedTurn {
     pub is_active: bool,
 }
 
+/// One rollout of a service, as a release.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Release {
+    /// The rollout.
+    pub run: RunId,
+    /// The name that its sender has given, or else the id of the run.
+    pub name: String,
+    /// The credential, or the user and host, that sent it.
+    pub author: Arc<str>,
+    /// When it was sent.
+    pub time: Timestamp,
+    /// What has become of it.
+    pub result: ReleaseResult,
+}
+
+/// What has become of a rollout. Hosts that were down do not count.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReleaseResult {
+    /// A turn is active, or about to begin.
+    Running,
+    /// All turns have succeeded. The newest such release is the current one.
+    Succeeded,
+    /// A turn has failed.
+    Failed,
+    /// It was cancelled or replaced, or has reached no host.
+    Cancelled,
+    /// It had succeeded, but a later rollout has returned to an older release.
+    RolledBack,
+}
+
 /// Why a request about runs was refused. The caller is at fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Error)]
 pub enum RunError {
@@ -205,6 +236,10 @@ impl RunCommand {
             return Rules::First;
         };
         let spec = &run.request.spec;
+        let rollout = spec.rollout.as_ref();
+        if rollout.is_some_and(|rollout| rollout.release.is_some()) {
+            return Rules::Jobs;
+        }
         // Only the snapshots of these rules have files, kept output and changed turns.
         if spec.file.is_some() || spec.keeps_output || spec.rollout.is_some() {
             Rules::Records3

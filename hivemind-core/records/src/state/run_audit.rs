@@ -22,6 +22,8 @@ struct Sent<'a> {
     /// The service of a rollout.
     #[serde(skip_serializing_if = "Option::is_none")]
     rollout: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    release: Option<&'a str>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     replace: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -73,6 +75,7 @@ pub(crate) fn sent(run: &Run) -> NewRecord {
             .map(|(name, _)| name.as_str())
             .collect(),
         rollout: run.service(),
+        release: spec.rollout.as_ref().and_then(|own| own.release.as_deref()),
         replace: run.replaces(),
         reboot: run.reboots(),
         file: spec.file.as_ref().map(|file| SentFile {

@@ -413,6 +413,7 @@ pub(crate) fn decode(mut rest: &[u8]) -> Result<RegionData, SnapshotError> {
         _ if is_paced => Rules::Records3,
         _ => Rules::Sessions,
     };
+    head.runs.has_job_rules = rules >= Rules::Jobs;
     let revisions = Revisions {
         last: head.revision,
         skipped: head.skipped,

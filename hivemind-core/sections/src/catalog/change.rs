@@ -12,6 +12,7 @@ use thiserror::Error;
 use super::check::CheckSpec;
 use super::entry::{CheckKey, ServiceEntry};
 use super::host_services::HostServices;
+use super::release::InstalledRelease;
 use super::selector::ServiceSelector;
 use crate::Health;
 
@@ -56,6 +57,9 @@ pub enum Change {
     /// Drains or resumes the service with this label for a rollout. The drains of operators, and
     /// instances of the registry, stay as they are. So do the instances with the given ids.
     Rollout(String, RolloutStage, BTreeSet<String>),
+    /// Records the release of the service with this label. The instances with the given ids keep
+    /// theirs.
+    Release(String, InstalledRelease, BTreeSet<String>),
 }
 
 /// How far a rollout has got on a host.

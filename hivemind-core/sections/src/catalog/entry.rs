@@ -63,6 +63,10 @@ pub struct ServiceEntry {
     /// is a hint for routing, and says nothing about the results of its checks.
     #[serde(skip_serializing_if = "is_default")]
     pub lost_listener: bool,
+    /// How often it has stopped listening while it was in rotation. The count begins again after ten
+    /// minutes without a crash.
+    #[serde(skip_serializing_if = "is_default")]
+    pub crashes: u32,
     /// The credential that has registered it at its host.
     #[serde(skip_serializing_if = "is_default")]
     pub credential: Option<CredentialId>,

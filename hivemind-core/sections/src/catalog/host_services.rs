@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::check::CheckState;
 use super::entry::{ServiceEntry, ServiceKey};
 use super::is_default;
+use super::release::{InstalledRelease, ServiceReleases};
 use crate::limits::{MAX_HOST_CHECKS, check_count, short_line};
 use crate::services_size::ServicesSize;
 use crate::{HealthStatus, SectionError};
@@ -33,6 +34,9 @@ pub struct HostServices {
     /// Those of `rollout_drains` that only wait for the next rollout, each with the last one.
     #[serde(skip_serializing_if = "is_default")]
     pub held_drains: BTreeMap<String, RunId>,
+    /// What rollouts have installed, by the labels of the services.
+    #[serde(skip_serializing_if = "is_default")]
+    pub releases: BTreeMap<String, ServiceReleases>,
     /// The labels in the settings of the host: `edge`, `rack=a7`.
     #[serde(skip_serializing_if = "is_default")]
     pub labels: Vec<String>,
@@ -70,6 +74,16 @@ impl HostServices {
         pairs
             .map(|(name, value)| (name.to_owned(), value.to_owned()))
             .collect()
+    }
+
+    /// The release of an instance, if a rollout has changed it. Rollouts skip the registry.
+    pub fn release_of(&self, entry: &ServiceEntry) -> Option<&InstalledRelease> {
+        if self.releases.is_empty() || (entry.registration.is_some() && entry.checks.is_empty()) {
+            return None;
+        }
+        self.releases
+            .get(&entry.label())?
+            .of(&entry.key().to_string())
     }
 
     /// All checks with their ids.

@@ -18,6 +18,7 @@ mod placement;
 pub(crate) mod probe_plan;
 pub(crate) mod probe_schedule;
 pub(crate) mod registry_host;
+mod release;
 pub(crate) mod remote_services;
 mod selector;
 pub(crate) mod silent_host;
@@ -32,6 +33,7 @@ pub use host::{CatalogHost, CatalogInstance, name_of_address};
 pub use host_services::HostServices;
 pub use placement::{Distance, Placement, Viewpoint, is_absent, is_site_local, nearest};
 pub use registry_host::{OutsideNode, RegistryHost};
+pub use release::{InstalledRelease, ServiceReleases};
 pub use selector::{ServiceSelector, ServiceSelectorError};
 
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

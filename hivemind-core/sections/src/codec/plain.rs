@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{from_json, to_json};
-use crate::catalog::{CheckState, HostServices, ServiceEntry, is_default};
+use crate::catalog::{CheckState, HostServices, ServiceEntry, ServiceReleases, is_default};
 use crate::limits::{MAX_SERVICES, MAX_TAGS_PER_HOST, check_count};
 use crate::{Section, SectionError, Service, ServiceSection, WhenAllFail};
 
@@ -81,6 +81,8 @@ struct PlainSection {
     #[serde(skip_serializing_if = "is_default")]
     held_drains: BTreeMap<String, RunId>,
     #[serde(skip_serializing_if = "is_default")]
+    releases: BTreeMap<String, ServiceReleases>,
+    #[serde(skip_serializing_if = "is_default")]
     labels: Vec<String>,
     #[serde(skip_serializing_if = "is_default")]
     unchecked_ports: BTreeSet<u16>,
@@ -117,6 +119,7 @@ impl PlainSection {
             registry_drains: host.registry_drains.clone(),
             rollout_drains: host.rollout_drains.clone(),
             held_drains: host.held_drains.clone(),
+            releases: host.releases.clone(),
             labels: host.labels.clone(),
             unchecked_ports: host.unchecked_ports.clone(),
             is_ephemeral: host.is_ephemeral,
@@ -155,6 +158,7 @@ impl PlainSection {
             registry_drains: self.registry_drains,
             rollout_drains: self.rollout_drains,
             held_drains: self.held_drains,
+            releases: self.releases,
             labels: self.labels,
             unchecked_ports: self.unchecked_ports,
             is_ephemeral: self.is_ephemeral,

@@ -8,7 +8,7 @@
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::ids::{Digest256, NodeName};
-use crate::wire::rollout::DEFAULT_WATCH_MS;
+use crate::wire::rollout::{DEFAULT_WATCH_MS, is_release_name};
 use crate::wire::run::{MethodName, Rollout, RunFile, RunSpec};
 
 const ROLLOUT: &str = "@rollout";
@@ -16,6 +16,7 @@ const REPLACE: &str = "@replace";
 const REBOOT: &str = "@reboot";
 const WATCH: &str = "@watch";
 const PER_INSTANCE: &str = "@per-instance";
+const RELEASE: &str = "@release";
 const FILE: &str = "@file";
 const KEEP_OUTPUT: &str = "@keep-output";
 
@@ -56,6 +57,7 @@ impl Serialize for RunSpec {
             (REBOOT, rollout.and_then(format_reboot)),
             (WATCH, rollout.and_then(format_watch)),
             (PER_INSTANCE, is_per_instance.then(String::new)),
+            (RELEASE, rollout.and_then(|rollout| rollout.release.clone())),
             (FILE, self.file.as_ref().map(format_file)),
             (KEEP_OUTPUT, self.keeps_output.then(String::new)),
         ];
@@ -90,6 +92,7 @@ impl<'de> Deserialize<'de> for RunSpec {
             let watch_ms = take_field(&mut spec.environment, WATCH, parse_watch);
             rollout.watch_ms = watch_ms.unwrap_or(DEFAULT_WATCH_MS);
             rollout.is_per_instance = take_flag(&mut spec.environment, PER_INSTANCE);
+            rollout.release = take_field(&mut spec.environment, RELEASE, parse_release);
         }
         spec.file = take_field(&mut spec.environment, FILE, parse_file);
         spec.keeps_output = take_flag(&mut spec.environment, KEEP_OUTPUT);
@@ -133,6 +136,10 @@ fn format_watch(rollout: &Rollout) -> Option<String> {
 
 fn parse_watch(text: &str) -> Option<u64> {
     text.parse().ok()
+}
+
+fn parse_release(text: &str) -> Option<String> {
+    is_release_name(text).then(|| text.to_owned())
 }
 
 fn format_file(file: &RunFile) -> String {
@@ -260,6 +267,28 @@ mod tests {
         Format::new("rollout-steps", 1_u8)
             .with_bytes("spec", bytes)
             .assert_unchanged();
+    }
+
+    #[test]
+    fn the_encoding_of_a_release_is_signed_and_has_only_valid_names() {
+        let named = |name: &str| {
+            sample().with_rollout(Rollout {
+                is_per_instance: true,
+                release: Some(name.to_owned()),
+                ..Rollout::new("web")
+            })
+        };
+        let bytes = codec::encode(&named("v2.1+f00"));
+        let received = codec::decode::<RunSpec, 4096>(&bytes).unwrap();
+        assert_eq!(received, named("v2.1+f00"));
+        Format::new("rollout-release", 1_u8)
+            .with_bytes("spec", bytes)
+            .assert_unchanged();
+        for name in ["", "-rf", "a b", "$(x)", "a\u{1b}", &"a".repeat(129)] {
+            assert_eq!(named(name).check(), Err(RunSpecError::Release), "{name}");
+            let received = codec::decode::<RunSpec, 4096>(&codec::encode(&named(name))).unwrap();
+            assert_eq!(received.check(), Err(RunSpecError::Environment), "{name}");
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Recognizes the runs that reboot their targets.
+//! Recognizes the runs that reboot their targets, and the turns that outlast their process.
 
 use super::run::{RunSpec, SHELL_COMMAND};
 use super::run_order::{Order, Step};
@@ -13,8 +13,9 @@ pub fn is_bare_reboot(spec: &RunSpec) -> bool {
     is_reboot(spec) && spec.method.as_str() == SHELL_COMMAND && spec.arguments.is_empty()
 }
 
-/// Whether an order that an executor starts is the part of a reboot after the boot. That part
-/// neither runs the command nor reboots.
-pub fn is_after_reboot(order: &Order) -> bool {
-    is_reboot(&order.run.request.spec) && order.step == Step::Start { token: 0 }
+/// Whether an order that an executor starts continues the turn of a former process, in a rollout or
+/// a reboot. The saved turn decides what remains of it.
+pub fn is_continuation(order: &Order) -> bool {
+    order.run.request.spec.rollout.is_some()
+        && matches!(order.step, Step::Start { token: 0 } | Step::Stop { .. })
 }

@@ -1,6 +1,7 @@
 //! The options of a run that takes a service or a host out of rotation while its command runs.
 
 use super::host_selector::HostDescription;
+use super::run::RunId;
 use crate::ids::NodeName;
 use crate::turn_plan::Standing;
 
@@ -9,6 +10,10 @@ const DRAINED_LABEL: &str = "@rollout=";
 /// The start of the built-in label with a service whose instances on a host are all drained or
 /// failing.
 const IDLE_LABEL: &str = "@idle=";
+/// The start of the built-in label with a service, a space, and the release of its instances.
+const RELEASE_LABEL: &str = "@release=";
+/// The maximum length of the name of a release, in bytes.
+const MAX_RELEASE_BYTES: usize = 128;
 /// The default of [`Rollout::watch_ms`].
 pub(crate) const DEFAULT_WATCH_MS: u64 = 5_000;
 
@@ -48,6 +53,10 @@ pub struct Rollout {
     pub reboots: bool,
     /// Only for a reboot: the target that goes last, such as the host of the sender.
     pub last_host: Option<NodeName>,
+    /// The name of the release that the command installs, such as a commit: up to 128 letters,
+    /// digits and `._-+:/@`, beginning with a letter or digit. `None`: the id of the run. A name
+    /// needs the feature `v0-2-0`.
+    pub release: Option<String>,
 }
 
 impl Rollout {
@@ -65,6 +74,7 @@ impl Rollout {
             replaces: false,
             reboots: false,
             last_host: None,
+            release: None,
         }
     }
 
@@ -97,8 +107,8 @@ pub trait RolloutExt {
     /// Whether the turns of the two must not overlap.
     fn excludes(&self, other: &Rollout) -> bool;
 
-    /// Whether it has an option that version 0.1.4 cannot read.
-    fn needs_v0_1_5(&self) -> bool;
+    /// The name of the release that the run `id` installs.
+    fn release_name(&self, id: RunId) -> String;
 
     /// The time that [`Rollout::watch_ms`] adds to its default, in milliseconds.
     fn extra_watch_ms(&self) -> u64;
@@ -109,8 +119,8 @@ impl RolloutExt for Rollout {
         self.reboots || other.reboots || self.service == other.service
     }
 
-    fn needs_v0_1_5(&self) -> bool {
-        self.is_per_instance || self.watch_ms != DEFAULT_WATCH_MS
+    fn release_name(&self, id: RunId) -> String {
+        self.release.clone().unwrap_or_else(|| id.to_string())
     }
 
     fn extra_watch_ms(&self) -> u64 {
@@ -126,6 +136,29 @@ pub fn drained_label(service: &str) -> String {
 /// The label of a host on which no instance of this service is both healthy and in rotation.
 pub fn idle_label(service: &str) -> String {
     format!("{IDLE_LABEL}{service}")
+}
+
+/// Whether a text is a valid [`Rollout::release`]. Scripts can use it without quotes.
+pub fn is_release_name(text: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-+:/@".contains(c);
+    text.len() <= MAX_RELEASE_BYTES
+        && text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(is_allowed)
+}
+
+/// The label of a host with an instance of this release. The name is empty if no rollout has
+/// changed the instance.
+pub fn release_label(service: &str, release: &str) -> String {
+    format!("{RELEASE_LABEL}{service} {release}")
+}
+
+/// The names in the [release labels](release_label) of a service.
+pub fn releases_of<'a>(host: &'a HostDescription, service: &str) -> Vec<&'a str> {
+    let start = release_label(service, "");
+    let labels = host.labels.iter();
+    labels
+        .filter_map(|label| label.strip_prefix(&start))
+        .collect()
 }
 
 /// The standing of a host in a rollout, as far as its description tells. A reboot can repair any

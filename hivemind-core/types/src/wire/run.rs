@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use super::codec;
 pub use super::rollout::Rollout;
+use super::rollout::is_release_name;
 pub use super::run_file::{RunFile, RunFileError};
 use crate::ids::{ClusterId, Digest256, NodeName, PublicKey, SectionKind};
 use crate::keys::{Keys, Purpose, Signature};
@@ -157,6 +158,12 @@ pub enum RunSpecError {
     /// The limit of the output is too high.
     #[error("the limit of the output is at most 1 GiB")]
     Output,
+    /// The name of the release is invalid. Only the sender sees this.
+    #[error(
+        "the name of a release has up to 128 letters, digits and `._-+:/@`, and begins with a letter or digit"
+    )]
+    #[serde(skip)]
+    Release,
 }
 
 impl RunSpec {
@@ -251,6 +258,8 @@ impl RunSpec {
             name.starts_with(|c: char| !c.is_ascii_digit())
                 && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         };
+        let rollout = self.rollout.as_ref();
+        let release = rollout.and_then(|rollout| rollout.release.as_ref());
         let bytes = self.size();
         if bytes > MAX_REQUEST_BYTES {
             Err(RunSpecError::TooLarge {
@@ -284,6 +293,8 @@ impl RunSpec {
             Err(RunSpecError::Duration)
         } else if self.max_output > MAX_OUTPUT_BYTES {
             Err(RunSpecError::Output)
+        } else if release.is_some_and(|name| !is_release_name(name)) {
+            Err(RunSpecError::Release)
         } else {
             Ok(())
         }

@@ -189,6 +189,15 @@ pub struct ListedInstance {
     /// Whether its process has stopped listening on its port, although its checks have not failed yet. Missing if it has not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lost_listener: bool,
+    /// How often it has crashed or restarted while in rotation. The count begins again after ten minutes without that. Missing if it is 0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crashes: Option<u32>,
+    /// The name of the release that the last command of a rollout has installed for it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
+    /// The id of that rollout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release_run: Option<String>,
     /// Whether clients get it because its port accepts connections, although its daemon restarts or is silent. Missing if they do not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,

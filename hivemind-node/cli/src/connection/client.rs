@@ -25,7 +25,7 @@ use tokio::time::sleep;
 use super::credential_file::CredentialFile;
 use super::failure::describe;
 use super::json::parse;
-use super::server_address::{ServerArgs, explain, find_address};
+use super::server_address::{ServerArgs, explain, find_addresses};
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, write_stderr};
 use crate::terminal::progress::ProgressLine;
@@ -89,7 +89,7 @@ impl ApiClient {
             .or_else(|| std::env::var_os("HIVEMIND_CREDENTIAL_FILE").map(PathBuf::from));
         let credential = file.map(CredentialFile::open).transpose()?.map(Arc::new);
         Ok(ApiClient {
-            node: NodeClient::new(find_address(args, printer)?),
+            node: NodeClient::new(find_addresses(args, printer)?),
             credential,
             keeps_controls: printer.json,
             region: None,
@@ -101,7 +101,7 @@ impl ApiClient {
     /// A client for the node with this Unix socket.
     pub(crate) fn for_socket(path: &Path) -> Self {
         ApiClient {
-            node: NodeClient::new(ServerAddress::Socket(path.to_owned())),
+            node: NodeClient::new(vec![ServerAddress::Socket(path.to_owned())]),
             credential: None,
             keeps_controls: false,
             region: None,

@@ -26,7 +26,8 @@ pub struct ServerArgs {
     /// Unix socket that it names
     #[arg(long, global = true, help_heading = "Connection", value_name = "FILE", default_value = DEFAULT_CONFIG)]
     pub config: PathBuf,
-    /// URL of a node's HTTP API, instead of the Unix socket [env: HIVEMIND_ADDR]
+    /// URL of a node's HTTP API, instead of the Unix socket. Of several, separated by commas, the
+    /// first that accepts a connection [env: HIVEMIND_ADDR]
     #[arg(long, global = true, help_heading = "Connection", value_name = "URL")]
     pub endpoint: Option<String>,
     /// CA certificate of the cluster, for https. Default: the one in the data directory [env:
@@ -78,16 +79,21 @@ impl ServerArgs {
 
 /// Takes the address from the arguments, the environment or the settings, in this order. Without
 /// any, it is that of a running lite, or the default HTTP port on this machine.
-pub(crate) fn find_address(
+pub(crate) fn find_addresses(
     args: &ServerArgs,
     printer: &Printer,
-) -> Result<ServerAddress, CliError> {
+) -> Result<Vec<ServerAddress>, CliError> {
     if let Some(folder) = args.named_lite() {
-        return Ok(ServerAddress::Socket(folder.join(SOCKET_FILE)));
+        return Ok(vec![ServerAddress::Socket(folder.join(SOCKET_FILE))]);
     }
-    if let Some(url) = args.url() {
-        return address_of_url(&url, args);
-    }
+    let Some(urls) = args.url() else {
+        return Ok(vec![local_address(args, printer)?]);
+    };
+    let urls = urls.split(',');
+    urls.map(|url| address_of_url(url.trim(), args)).collect()
+}
+
+fn local_address(args: &ServerArgs, printer: &Printer) -> Result<ServerAddress, CliError> {
     match args.settings() {
         Ok(settings) => Ok(ServerAddress::Socket(settings.http.socket)),
         Err(error) if error.is_missing() && args.config != Path::new(DEFAULT_CONFIG) => {

@@ -3,6 +3,8 @@
 mod command_line;
 mod output_lines;
 mod reboot;
+pub(crate) mod releases;
+mod repetition;
 mod retry;
 mod rollout;
 pub(crate) mod run;

@@ -1,28 +1,14 @@
 //! `hivemind runs retry`: signs the command of a run again, for the hosts that did not succeed.
 
-use std::io::{self, IsTerminal as _};
-use std::path::PathBuf;
-
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use clap::Args;
-use hivemind_api::model::SignedRequest;
-use hivemind_core::ids::NodeName;
-use hivemind_core::wire::codec;
-use hivemind_core::wire::run::{MAX_REQUEST_BYTES, RunSpec, SignedRun};
-use hivemind_core::wire::target_tree::TargetTree;
-use hivemind_pki::node_keys::Ed25519Keys;
-use hivemind_runtime::runs::input::chosen_folder;
+use hivemind_core::wire::run::SignedRun;
 
-use super::command_line::command_text;
-use super::run::{FollowArgs, send};
-use super::run_file;
+use super::repetition::{RepeatArgs, Repetition, verified};
 use super::run_state::{RunState, has_ended, name_list};
-use super::signing_key::{self, SigningKeyArgs};
+use super::signing_key;
 use crate::connection::client::ApiClient;
+use crate::connection::features::has_newest_feature;
 use crate::error::CliError;
-use crate::system_clock::wall_time;
-use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
 /// The options of `hivemind runs retry`.
@@ -30,18 +16,9 @@ use crate::terminal::printer::Printer;
 pub struct RetryArgs {
     /// Id of the run
     pub id: String,
-    /// Do not ask, even if another key has signed the run
-    #[arg(long)]
-    pub yes: bool,
-    /// The file of the run again, with the same content
-    #[arg(long, value_name = "PATH")]
-    pub file: Option<PathBuf>,
-    /// How long to follow the new run.
+    /// What a repeated command needs.
     #[command(flatten)]
-    pub follow: FollowArgs,
-    /// The signing key.
-    #[command(flatten)]
-    pub key: SigningKeyArgs,
+    pub repeat: RepeatArgs,
 }
 
 pub(crate) async fn retry(
@@ -49,7 +26,7 @@ pub(crate) async fn retry(
     args: &RetryArgs,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let key = signing_key::load(&args.key)?;
+    let key = signing_key::load(&args.repeat.key)?;
     let state = RunState::load(&client, &args.id).await?;
     let id = &state.run.id;
     let (signed, mut hosts) = verified(&client, &state).await?;
@@ -84,118 +61,17 @@ pub(crate) async fn retry(
             Err(CliError::AlreadyReported)
         };
     }
-    let upload = match (
-        &request.spec.file,
-        run_file::open(args.file.as_deref()).await?,
-    ) {
-        (Some(file), None) => {
-            return Err(CliError::Usage(format!(
-                "a retry needs the file {} again; pass it with --file",
-                file.name()
-            )));
-        }
-        (None, Some(_)) => {
-            return Err(CliError::Usage(format!(
-                "run {id} has no file; leave out --file"
-            )));
-        }
-        (_, upload) => upload,
+    // Otherwise the id of the new run would name another release.
+    if let Some(rollout) = request.spec.rollout.as_mut().filter(|own| !own.reboots)
+        && has_newest_feature(&client).await? == Some(true)
+    {
+        rollout.release.get_or_insert_with(|| id.clone());
+    }
+    let repetition = Repetition {
+        id,
+        request,
+        hosts,
+        foreign_signer: (signer.to_string() != key.public()).then_some(signer),
     };
-    print_command(&request.spec, &hosts, printer);
-    let is_own = signer.to_string() == key.public();
-    if !is_own {
-        printer.note(&format!(
-            "another key has signed this command, with its variables, input and options: {signer}"
-        ));
-    }
-    confirm(args.yes || (is_own && !io::stdin().is_terminal()), printer)?;
-    if let Some((upload, former)) = upload.zip(request.spec.file.as_mut()) {
-        let sent = run_file::send(&client, upload, printer).await?;
-        if sent.hash() != former.hash() {
-            run_file::discard(&client, sent.upload()).await;
-            return Err(CliError::Refused(format!(
-                "the file was changed since run {id}, so nothing was run; start a new run for it"
-            )));
-        }
-        *former = sent;
-    }
-    send(
-        client,
-        &key.sign(request.spec, &hosts, request.cluster, wall_time()),
-        &hosts,
-        &args.follow,
-        printer,
-    )
-    .await
-}
-
-/// Shows the operator what the key is about to sign.
-fn print_command(spec: &RunSpec, hosts: &[NodeName], printer: &Printer) {
-    let command = command_text(spec.method.as_str(), &spec.arguments);
-    printer.note(&format!(
-        "this runs again on {}: {command}",
-        name_list(hosts.iter().map(NodeName::as_str))
-    ));
-    let variables = spec
-        .environment
-        .iter()
-        .map(|(name, _)| name.as_str())
-        .collect();
-    let options: [(_, Vec<&str>); 3] = [
-        ("--user", Vec::from_iter(spec.user.as_deref())),
-        ("--folder", Vec::from_iter(chosen_folder(spec))),
-        ("--env", variables),
-    ];
-    for (option, values) in options.into_iter().filter(|(_, values)| !values.is_empty()) {
-        printer.note(&format!("  with {option} {}", values.join(", ")));
-    }
-    if let Some(rollout) = &spec.rollout {
-        let outage = if rollout.allows_outage {
-            " --allow-outage"
-        } else {
-            ""
-        };
-        let steps = if rollout.is_per_instance {
-            " --per-instance"
-        } else {
-            ""
-        };
-        let kind = match &rollout.service {
-            _ if rollout.reboots => "--reboot".to_owned(),
-            service if rollout.replaces => format!("--rollout {service} --replace"),
-            service => format!("--rollout {service}"),
-        };
-        printer.note(&format!("  with {kind}{steps}{outage}"));
-    }
-}
-
-/// The signed run and its hosts. The node must not get a signature for another command, or for
-/// other hosts.
-async fn verified(
-    client: &ApiClient,
-    state: &RunState,
-) -> Result<(SignedRun, Vec<NodeName>), CliError> {
-    let answer: SignedRequest = client
-        .get(&format!("/api/v1/runs/{}/request", state.run.id))
-        .await?;
-    let run = STANDARD
-        .decode(answer.signed)
-        .ok()
-        .and_then(|bytes| codec::decode::<SignedRun, { 16 * MAX_REQUEST_BYTES }>(&bytes).ok());
-    let hosts: Option<Vec<NodeName>> = state
-        .targets
-        .keys()
-        .map(|name| NodeName::new(name).ok())
-        .collect();
-    // Any key can verify.
-    let is_valid = |(run, hosts): &(SignedRun, Vec<NodeName>)| {
-        run.has_valid_signature(&Ed25519Keys::from_seed(&[0; 32]))
-            && TargetTree::new(hosts.iter().cloned()).root() == run.request.targets
-    };
-    let forged = || {
-        CliError::Refused(format!(
-            "{client} answered with a run that does not match its signature; do not trust this node"
-        ))
-    };
-    run.zip(hosts).filter(is_valid).ok_or_else(forged)
+    repetition.send(client, &key, &args.repeat, printer).await
 }

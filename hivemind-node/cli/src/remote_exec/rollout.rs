@@ -7,8 +7,9 @@ use std::time::Duration;
 use clap::Args;
 use hivemind_api::model::{ListedInstance, ServiceStatus};
 use hivemind_core::duration_text::{self, DurationError};
-use hivemind_core::wire::run::Rollout;
+use hivemind_core::wire::run::{Rollout, RunSpecError};
 use hivemind_sections::catalog::{ServiceKey, names};
+use hivemind_types::is_release_name;
 
 use super::run_state::name_list;
 use crate::connection::client::ApiClient;
@@ -24,8 +25,12 @@ pub struct RolloutArgs {
     /// a passing check, and resume. Stop at the first failure
     #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns", help_heading = "Rollout")]
     pub rollout: Option<String>,
+    /// Name of the release that the command installs, such as a commit. The command gets it in
+    /// $HIVEMIND_RELEASE. Default: the id of the run
+    #[arg(long, value_name = "NAME", value_parser = parse_release, requires = "rollout", conflicts_with = "reboot", help_heading = "Rollout")]
+    pub release: Option<String>,
     /// Cancel the earlier rollouts of the service on these hosts, and begin with the hosts that they
-    /// have changed. Use it for a rollback. Commands that have started are not interrupted
+    /// have changed. Commands that have started are not interrupted
     #[arg(
         long,
         requires = "rollout",
@@ -49,7 +54,7 @@ pub struct RolloutArgs {
     /// Time between the drain and the command, for DNS caches and proxies. Default: 10s
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub drain_time: Option<Duration>,
-    /// Then wait up to this time for open connections. Default: 30s
+    /// Then wait up to this time for open connections. Default: 30s, or 2s with --replace
     #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
     pub drain_timeout: Option<Duration>,
     /// The check must pass within this time after the command. Default: 1m, or 5m after a reboot
@@ -83,7 +88,10 @@ impl RolloutArgs {
         } else {
             Rollout::new(self.rollout.as_ref()?)
         };
-        rollout.replaces = self.replace;
+        rollout.release.clone_from(&self.release);
+        if self.replace {
+            make_urgent(&mut rollout);
+        }
         rollout.drain_time_ms = self.drain_time.map_or(rollout.drain_time_ms, milliseconds);
         rollout.drain_timeout_ms = self
             .drain_timeout
@@ -101,6 +109,21 @@ impl RolloutArgs {
     }
 }
 
+/// Lets a rollout replace the earlier ones. It does not wait for WebSockets, which never end.
+pub(super) fn make_urgent(rollout: &mut Rollout) {
+    if !rollout.replaces {
+        rollout.replaces = true;
+        rollout.drain_timeout_ms = rollout.drain_timeout_ms.min(2_000);
+    }
+}
+
+fn parse_release(text: &str) -> Result<String, RunSpecError> {
+    if !is_release_name(text) {
+        return Err(RunSpecError::Release);
+    }
+    Ok(text.to_owned())
+}
+
 /// Zero needs no unit.
 fn parse_duration(text: &str) -> Result<Duration, DurationError> {
     match text {
@@ -109,7 +132,7 @@ fn parse_duration(text: &str) -> Result<Duration, DurationError> {
     }
 }
 
-fn parse_service(text: &str) -> Result<String, String> {
+pub(super) fn parse_service(text: &str) -> Result<String, String> {
     if text.is_empty() || text.contains([':', ',']) {
         return Err("write the name of one service, without a port".to_owned());
     }
@@ -128,11 +151,8 @@ impl Instances {
     ) -> Result<Self, CliError> {
         let mut instances = match fetch_services(client, Some(service), true).await {
             Ok(page) => page.services,
-            // The grant for runs is enough for a rollout.
-            Err(CliError::Denied(_)) => {
-                printer.note("this credential cannot list services; if the registry has instances, they are skipped");
-                Vec::new()
-            }
+            // The grant for runs is enough for a rollout. Each host makes these checks too.
+            Err(CliError::Denied(_)) => Vec::new(),
             Err(error) => return Err(error),
         };
         instances.retain(|listed| listed.name == service);

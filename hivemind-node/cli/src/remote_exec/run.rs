@@ -25,6 +25,7 @@ use super::run_state::{RunState, name_list};
 use super::signing_key::SigningKeyArgs;
 use super::{command_line, reboot, run_file, run_input, signing_key};
 use crate::connection::client::ApiClient;
+use crate::connection::features::require_newest_feature;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
@@ -217,6 +218,9 @@ pub(crate) async fn run(
     };
     check(&spec)?;
     let key = signing_key::load(&args.key)?;
+    if args.rollout.release.is_some() {
+        require_newest_feature(&client, "--release").await?;
+    }
     if args.stdin {
         if args.method.as_str() != SHELL_COMMAND {
             return Err(CliError::Usage(format!(

@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::{Args, Subcommand};
+use hivemind_api::command_text::command_text;
 use hivemind_api::model::{
     CancelBody, HostMethod, PossibleTarget, Run, RunRef, RunTarget, RunTargetState, Runs,
 };
@@ -12,7 +13,6 @@ use hivemind_client::internal::percent_encoded;
 use hivemind_core::size_text;
 use hivemind_core::time::Timestamp;
 
-use super::command_line::command_text;
 use super::output_lines::OutputLines;
 use super::retry::{RetryArgs, retry};
 use super::run_follower::{MAX_WAITING_BYTES, POLL_INTERVAL, follow_run};
@@ -22,7 +22,7 @@ use crate::cluster::role_list::{REGIONS, regions_in, roles_in, table_with_region
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_described;
 use crate::error::CliError;
-use crate::terminal::printer::{Printer, shortened};
+use crate::terminal::printer::Printer;
 
 /// The options of `hivemind runs`.
 #[derive(Clone, Debug, Args)]
@@ -141,7 +141,10 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
     }
     let row = |run: &Run| {
         let rollout = match &run.rollout {
-            Some(service) => format!("[rollout of {service}] "),
+            Some(service) => match &run.release {
+                Some(release) => format!("[rollout of {service} {release}] "),
+                None => format!("[rollout of {service}] "),
+            },
             None if run.reboot => "[reboot] ".to_owned(),
             None => String::new(),
         };
@@ -150,7 +153,7 @@ async fn list(client: &ApiClient, args: &ListArgs, printer: &Printer) -> Result<
             rfc3339(Timestamp(run.time_ms)),
             run.author.clone(),
             counts(run),
-            shortened(&(rollout + &command_text(&run.method, &run.arguments))),
+            rollout + &without_middle(&command_text(&run.method, &run.arguments)),
         ]
     };
     printer.data(&all, |all| {
@@ -168,6 +171,7 @@ fn describe(state: &RunState) -> String {
         ("run", Some(run.id.clone())),
         ("command", Some(command_text(&run.method, &run.arguments))),
         ("rollout", state.run.rollout.clone()),
+        ("release", state.run.release.clone()),
         ("replace", state.run.replace.then(|| "yes".to_owned())),
         ("reboot", state.run.reboot.then(|| "yes".to_owned())),
         (
@@ -401,4 +405,15 @@ async fn hosts(client: &ApiClient, only: Option<&str>, printer: &Printer) -> Res
     printer.data(host, |host| {
         table(&["METHOD", "SUMMARY", "KEYS"], host.methods.iter().map(row))
     })
+}
+
+/// The end of a long command often names what it deploys.
+fn without_middle(command: &str) -> String {
+    const KEPT: usize = 30;
+    let chars: Vec<char> = command.replace('\n', " ").chars().collect();
+    if chars.len() <= 2 * KEPT {
+        return String::from_iter(chars);
+    }
+    let (start, end) = (&chars[..KEPT], &chars[chars.len() - KEPT..]);
+    start.iter().chain(&['…']).chain(end).collect()
 }

@@ -3,13 +3,14 @@
 use clap::Args;
 use hivemind_api::model::{
     Config, ConfigDetail, Configs, FailedHost, ListedInstance, Registration, SectionContent,
-    ServiceStatus, Services,
+    ServiceRequests, ServiceStatus, Services,
 };
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_sections::catalog::{ServiceKey, names};
 use serde::Serialize;
 
+use super::request_columns::{RequestColumns, fetch_requests};
 use crate::connection::client::ApiClient;
 use crate::connection::pagination::{fetch_all, fetch_failed, fetch_services};
 use crate::error::CliError;
@@ -96,6 +97,9 @@ struct ServiceList {
     /// The last instances of the hosts that are down.
     #[serde(skip_serializing_if = "Option::is_none")]
     down: Option<Vec<ListedInstance>>,
+    /// For one service, if a proxy counts its requests: those of the last minute.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    requests: Option<ServiceRequests>,
 }
 
 pub(crate) async fn list_services(
@@ -146,7 +150,12 @@ pub(crate) async fn list_services(
             .extract_if(.., |listed| is_lost(listed))
             .collect()
     });
+    let requests = match name {
+        Some(name) => fetch_requests(client, name, printer).await,
+        None => None,
+    };
     let list = ServiceList {
+        requests,
         services,
         failed,
         down,
@@ -157,7 +166,12 @@ pub(crate) async fn list_services(
 }
 
 fn services_table(list: &ServiceList, printer: &Printer) -> String {
-    let ServiceList { services, down, .. } = list;
+    let ServiceList {
+        services,
+        down,
+        requests,
+        ..
+    } = list;
     let instances = || services.services.iter().chain(down.iter().flatten());
     let has_registered = instances().any(|listed| origin(listed).is_some());
     let has_sites = instances().any(|listed| listed.site.is_some());
@@ -173,6 +187,10 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
     ];
     headers.extend(has_sites.then_some("SITE"));
     headers.extend(has_registered.then_some("REGISTERED"));
+    let has_releases = instances().any(|listed| listed.release.is_some());
+    headers.extend(has_releases.then_some("RELEASE"));
+    let counts = requests.as_ref().map(RequestColumns::new);
+    headers.extend(counts.iter().flat_map(|_| RequestColumns::HEADERS));
     let row = |listed: &ListedInstance| {
         let port = if listed.worker {
             String::new()
@@ -200,7 +218,14 @@ fn services_table(list: &ServiceList, printer: &Printer) -> String {
             served_cell(listed).to_owned(),
         ];
         let site = has_sites.then(|| listed.site.clone().unwrap_or_default());
-        columns.into_iter().chain(site).chain(registered).collect()
+        let release = has_releases.then(|| listed.release.clone().unwrap_or_default());
+        let optional = [site, registered, release].into_iter().flatten();
+        let requests = counts.iter().flat_map(|counts| counts.cells(listed));
+        columns
+            .into_iter()
+            .chain(optional)
+            .chain(requests)
+            .collect()
     };
     let mut rows: Vec<Vec<String>> = instances().map(row).collect();
     rows.sort_by(|one, other| one[..2].cmp(&other[..2]));

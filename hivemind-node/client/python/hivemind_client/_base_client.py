@@ -36,7 +36,7 @@ class BaseClient:
     ) -> None:
         # The other variables belong to that address, so its credential is sent to no other one.
         if endpoints is _LOCAL_DAEMON and (address := os.environ.get("HIVEMIND_ADDR")):
-            endpoints = address
+            endpoints = [one.strip() for one in address.split(",")]
             ca_file = ca_file or os.environ.get("HIVEMIND_CA_FILE") or None
             credential_file = credential_file or os.environ.get("HIVEMIND_CREDENTIAL_FILE") or None
         if credential is None and credential_file is not None:

@@ -15,7 +15,7 @@ use super::server_address::{AddressError, NodeUrl, ServerAddress, read_ca_certif
 
 /// How an [`HttpClient`] reaches the cluster.
 ///
-/// If the only endpoint is that in `HIVEMIND_ADDR`, the variables `HIVEMIND_CA_FILE` and
+/// If the endpoints are those in `HIVEMIND_ADDR`, the variables `HIVEMIND_CA_FILE` and
 /// `HIVEMIND_CREDENTIAL_FILE` provide the fields that are `None`.
 #[derive(Clone)]
 pub struct HttpSettings {
@@ -33,7 +33,7 @@ impl Default for HttpSettings {
     fn default() -> Self {
         let local = || format!("http://127.0.0.1:{DEFAULT_HTTP_PORT}");
         HttpSettings {
-            endpoints: vec![address_in_environment().unwrap_or_else(local)],
+            endpoints: addresses_in_environment().unwrap_or_else(|| vec![local()]),
             ca_file: None,
             credential: None,
         }
@@ -44,7 +44,7 @@ impl HttpSettings {
     /// The other variables belong to `HIVEMIND_ADDR`, so its credential is sent to no other
     /// address.
     fn with_environment(mut self) -> Result<Self, HttpSettingsError> {
-        if address_in_environment().is_none_or(|address| self.endpoints != [address]) {
+        if addresses_in_environment().is_none_or(|addresses| self.endpoints != addresses) {
             return Ok(self);
         }
         self.ca_file = self
@@ -71,10 +71,11 @@ impl HttpSettings {
     }
 }
 
-fn address_in_environment() -> Option<String> {
-    std::env::var("HIVEMIND_ADDR")
-        .ok()
-        .filter(|address| !address.is_empty())
+/// `HIVEMIND_ADDR` has one address, or several with commas between them.
+fn addresses_in_environment() -> Option<Vec<String>> {
+    let list = std::env::var("HIVEMIND_ADDR").ok()?;
+    let addresses = list.split(',').map(|address| address.trim().to_owned());
+    (!list.is_empty()).then(|| addresses.collect())
 }
 
 fn file_in_environment(variable: &str) -> Option<PathBuf> {
@@ -170,12 +171,12 @@ impl HttpClient {
     ///
     /// # Errors
     /// [`HttpSettingsError::Credential`].
-    pub(crate) fn of_endpoint(
-        endpoint: Arc<dyn Server>,
+    pub(crate) fn of_endpoints(
+        endpoints: Vec<Arc<dyn Server>>,
         credential: Option<&str>,
     ) -> Result<Self, HttpSettingsError> {
         let authorization = credential.map(authorization).transpose()?;
-        Ok(HttpClient::of_servers([endpoint].into(), authorization))
+        Ok(HttpClient::of_servers(endpoints.into(), authorization))
     }
 }
 

@@ -1,14 +1,15 @@
-//! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds the choice of
-//! a node, and the CLI its messages.
+//! Sends requests to one node, and classifies their failures. An [`HttpClient`] adds failover for
+//! requests that were sent, and the CLI its messages.
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use http::{HeaderValue, StatusCode};
 
 use super::endpoint::{Endpoint, Limits, MAX_RESPONSE_BYTES, Response};
-use super::server::{ApiResponse, SendError, Server, authorization};
+use super::server::{ApiResponse, ExchangeError, SendError, Server, authorization};
 use super::server_address::ServerAddress;
 use crate::request::ApiRequest;
 use crate::retry_policy::RetryPolicy;
@@ -22,6 +23,9 @@ const LIMITS: Limits = Limits {
     bytes: MAX_RESPONSE_BYTES,
     idle_connections: 64,
 };
+
+/// How long one of several nodes may take to accept a connection.
+const CONNECT_TIMEOUT_OF_ONE: Duration = Duration::from_secs(3);
 
 impl SendError {
     /// Reads the error from a response that does not have the expected status.
@@ -102,31 +106,68 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// A client of one node, whose errors keep their causes. Cheap to clone.
+/// A client of one node at a time, whose errors keep their causes. If that node accepts no connection,
+/// the next one takes its place. Cheap to clone.
 #[derive(Clone)]
 pub struct NodeClient {
-    endpoint: Arc<Endpoint>,
+    endpoints: Arc<[Arc<Endpoint>]>,
+    /// The position of the node in use.
+    current: Arc<AtomicUsize>,
 }
 
 impl NodeClient {
     /// The first request connects.
-    pub fn new(address: ServerAddress) -> Self {
+    ///
+    /// # Panics
+    /// If there is no address.
+    pub fn new(addresses: Vec<ServerAddress>) -> Self {
+        assert!(!addresses.is_empty(), "a client needs a node");
+        let endpoints = addresses.into_iter().map(Endpoint::new).map(Arc::new);
         NodeClient {
-            endpoint: Arc::new(Endpoint::new(address)),
+            endpoints: endpoints.collect(),
+            current: Arc::default(),
         }
     }
 
-    /// Where the node listens.
+    /// Where the node in use listens.
     pub fn address(&self) -> &ServerAddress {
-        &self.endpoint.address
+        &self.endpoints[self.current.load(Ordering::Relaxed)].address
     }
 
-    /// The client with typed methods for the same node.
+    /// Tries the nodes in turn, until the request has left. So none is sent twice.
+    async fn with_any<'a, T, F>(
+        &'a self,
+        limits: Limits,
+        send: impl Fn(&'a Endpoint, Limits) -> F,
+    ) -> Result<T, SendError>
+    where
+        F: Future<Output = Result<T, SendError>>,
+    {
+        let count = self.endpoints.len();
+        let mut position = self.current.load(Ordering::Relaxed);
+        for _ in 1..count {
+            let connect = limits.connect.min(CONNECT_TIMEOUT_OF_ONE);
+            match send(&self.endpoints[position], Limits { connect, ..limits }).await {
+                Err(SendError::Exchange(
+                    ExchangeError::Connect(_) | ExchangeError::ConnectTimeout(_),
+                )) => position = (position + 1) % count,
+                result => return result,
+            }
+            self.current.store(position, Ordering::Relaxed);
+        }
+        send(&self.endpoints[position], limits).await
+    }
+
+    /// The client with typed methods for the same nodes.
     ///
     /// # Errors
     /// [`HttpSettingsError::Credential`].
     pub fn typed(&self, secret: Option<&str>) -> Result<HttpClient, HttpSettingsError> {
-        HttpClient::of_endpoint(self.endpoint.clone(), secret)
+        let endpoints = self
+            .endpoints
+            .iter()
+            .map(|one| one.clone() as Arc<dyn Server>);
+        HttpClient::of_endpoints(endpoints.collect(), secret)
     }
 
     /// Sends a request as often as the policy allows. All attempts have one credential, because an
@@ -142,9 +183,8 @@ impl NodeClient {
         policy: RetryPolicy,
     ) -> Result<ApiResponse, SendError> {
         let authorization = secret.map(authorization).transpose()?;
-        policy
-            .run(|| attempt(&self.endpoint, request, authorization.as_ref(), limits))
-            .await
+        let send = |endpoint, limits| attempt(endpoint, request, authorization.as_ref(), limits);
+        policy.run(|| self.with_any(limits, send)).await
     }
 
     /// Sends a request once. Returns a response with any status, whose body is not read yet.
@@ -158,9 +198,11 @@ impl NodeClient {
         limits: Limits,
     ) -> Result<Response<'_>, SendError> {
         let authorization = secret.map(authorization).transpose()?;
-        self.endpoint
-            .send_patiently(request, authorization.as_ref(), limits)
-            .await
-            .map_err(SendError::Exchange)
+        let authorization = authorization.as_ref();
+        self.with_any(limits, |endpoint, limits| async move {
+            let response = endpoint.send_patiently(request, authorization, limits);
+            response.await.map_err(SendError::Exchange)
+        })
+        .await
     }
 }

@@ -21,7 +21,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 
 use crate::feed::{FeedSender, FeedSubscriber};
 use crate::reconciler::ApplyStatus;
-use crate::rollout_messages::{Details, RolloutReply};
+use crate::rollout_messages::{Details, Observation, RolloutReply};
 
 /// An event that this node has applied.
 #[derive(Clone, Debug, PartialEq)]
@@ -253,4 +253,6 @@ pub(crate) enum ToExecutor {
     ReadOutputEnd(u128),
     /// The reply to a request of a rollout or a reboot.
     Turn(RolloutReply, Box<Details>),
+    /// The reply to a request for an observation.
+    Observed(RolloutReply, Box<Observation>),
 }

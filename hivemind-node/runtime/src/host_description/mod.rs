@@ -16,7 +16,7 @@ use hivemind_core::wire::host_selector::{HostDescription, MethodDescription, VER
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry};
-use hivemind_types::{drained_label, idle_label};
+use hivemind_types::{drained_label, idle_label, release_label};
 use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
@@ -107,6 +107,7 @@ pub(crate) async fn describe_host(
                 .labels
                 .extend(idle.map(|service| idle_label(&service)));
         }
+        description.labels.extend(release_labels(&services));
         description.services.extend(services.rollout_drains);
         while !description.is_within_limits() && description.methods.pop_last().is_some() {}
         // A recovery may have lost the description.
@@ -144,4 +145,17 @@ pub(crate) async fn describe_host(
             _ = node.wait_for_status(|new| new.machine.own_seq != status.machine.own_seq) => {}
         }
     }
+}
+
+/// The voters compare these with the current release of each service.
+fn release_labels(services: &HostServices) -> impl Iterator<Item = String> {
+    let changed = services.entries.iter().filter(|entry| {
+        !services.releases.is_empty() && services.releases.contains_key(&entry.label())
+    });
+    changed.map(|entry| {
+        let name = services
+            .release_of(entry)
+            .map_or("", |release| &release.name);
+        release_label(&entry.label(), name)
+    })
 }

@@ -110,7 +110,9 @@ impl Executors {
                 matches!(order.step, Step::Start { .. }),
             ),
             ToExecutor::ReadOutput(request) => (Some(request.nonce), false),
-            ToExecutor::Rollout(reply) | ToExecutor::Turn(reply, _) => (Some(reply.nonce), false),
+            ToExecutor::Rollout(reply)
+            | ToExecutor::Turn(reply, _)
+            | ToExecutor::Observed(reply, _) => (Some(reply.nonce), false),
             ToExecutor::ReadOutputEnd(nonce) => (Some(*nonce), false),
             ToExecutor::Describe => (None, false),
         };
@@ -141,6 +143,10 @@ impl Executors {
     }
 
     fn send_reply(&mut self, mut reply: RolloutReply) {
+        let state = reply.state.as_mut().ok();
+        if let Some(observation) = state.and_then(|state| state.observation.take()) {
+            return self.send(ToExecutor::Observed(reply, Box::new(observation)));
+        }
         let details = Box::new(reply.take_details());
         self.send(ToExecutor::Turn(reply, details));
     }

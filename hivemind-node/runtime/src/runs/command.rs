@@ -10,7 +10,7 @@ use hivemind_core::duration_text;
 use hivemind_core::ids::NodeName;
 use hivemind_core::wire::run::{End, RunId, RunSpec, TargetResult};
 use hivemind_core::wire::run_order::Order;
-use hivemind_types::{is_after_reboot, is_bare_reboot, is_reboot};
+use hivemind_types::{RolloutExt as _, is_continuation, is_reboot};
 use nix::unistd::{Uid, User};
 use rustix::process::Signal;
 use tokio::sync::{Notify, mpsc};
@@ -20,7 +20,7 @@ use tokio::time::sleep;
 use super::checked_copy::{CheckedCopy, FetchedFile};
 use super::input::take_input;
 use super::output_store::{OutputStore, Printed};
-use super::rollout::{DaemonLink, Halt, NoReboot, RebootTurn, Systemd, Turn};
+use super::rollout::{Effect, Event, Systemd, TurnDriver, Verdict};
 use crate::commands::{Call, Handler, Method};
 use crate::rollout_messages::Instance;
 
@@ -45,7 +45,7 @@ enum Work {
     },
 }
 
-/// Prepares the command of a run. A rollout may do that for each instance.
+/// Prepares and runs the command of a run. A rollout may do that for each instance.
 struct Launcher<'a> {
     order: &'a Order,
     host: &'a NodeName,
@@ -53,66 +53,70 @@ struct Launcher<'a> {
     file: Option<FetchedFile>,
     output: &'a mpsc::Sender<Vec<u8>>,
     stop: &'a Notify,
-}
-
-impl Launcher<'_> {
-    /// The command starts when the result is awaited. A mistyped command or a changed file must not
-    /// drain anything, so they are noticed here. The error is for people.
-    async fn prepare(
-        &self,
-        instance: Option<Instance>,
-    ) -> Result<impl Future<Output = Result<Ending, Halt>>, String> {
-        let mut work = Work::prepare(self.order, self.host, self.method.clone()).await?;
-        let file_copy = work.add_file(self.file.clone()).await?;
-        if let Some(instance) = instance {
-            work.add_instance(instance);
-        }
-        Ok(async move {
-            let ending = work.run(self.order, self.output, self.stop).await?;
-            Ok(Ending {
-                file_copy,
-                ..ending
-            })
-        })
-    }
-}
-
-/// The end of a command that has started.
-struct Ending {
-    end: ProcessEnd,
-    /// The processes that were killed after the program had ended.
-    leftovers: Vec<String>,
-    /// What a rollout adds to the reason.
-    remarks: Vec<String>,
+    prepared: Option<Work>,
     /// A process that the command has started may still read it during the health checks.
     file_copy: Option<CheckedCopy>,
 }
 
-impl Ending {
-    fn success() -> Self {
-        Ending {
-            end: ProcessEnd::Exited(0),
-            leftovers: Vec::new(),
-            remarks: Vec::new(),
-            file_copy: None,
+/// All errors are for people.
+impl Launcher<'_> {
+    async fn prepare(&mut self, instance: Option<Instance>) -> Result<Work, String> {
+        let mut work = Work::prepare(self.order, self.host, self.method.clone()).await?;
+        self.file_copy = work.add_file(self.file.clone()).await?;
+        if let Some(instance) = instance {
+            work.add_instance(instance);
+        }
+        Ok(work)
+    }
+
+    /// Returns the end with its remarks. An error means that the command has not started.
+    async fn run(&mut self, instance: Option<Instance>) -> Result<(End, Vec<String>), String> {
+        let work = match self.prepared.take() {
+            Some(work) => work,
+            None => self.prepare(instance).await?,
+        };
+        let (end, leftovers) = work.run(self.order, self.output, self.stop).await?;
+        Ok(describe_end(end, &leftovers, &self.order.run.request.spec))
+    }
+
+    async fn run_once(&mut self) -> Verdict {
+        let (end, has_started, remarks) = match self.run(None).await {
+            Ok((end, remarks)) => (end, true, remarks),
+            Err(reason) => (End::Refused, false, vec![reason]),
+        };
+        Verdict {
+            end,
+            has_started,
+            remarks,
         }
     }
 
-    /// Records that the command has run again, for another instance.
-    fn follow_with(&mut self, next: Ending) {
-        self.end = next.end;
-        self.file_copy = next.file_copy;
-        self.leftovers.extend(next.leftovers);
-    }
-
-    /// Records that a step of the rollout after the command has halted.
-    fn halt(&mut self, halt: Halt) {
-        match halt {
-            Halt::Cancelled => self.end = ProcessEnd::Stopped,
-            Halt::Failed(reason) => {
-                self.end = ProcessEnd::Exited(LIMIT_STATUS);
-                self.remarks.push(reason);
-            }
+    async fn take_turn(&mut self, turn: &mut TurnDriver) -> Verdict {
+        let spec = &self.order.run.request.spec;
+        if is_reboot(spec)
+            && !is_continuation(self.order)
+            && let Err(reason) = Systemd::find()
+        {
+            turn.handle(Event::Done(Err(reason)));
+        }
+        loop {
+            let event = match turn.advance(self.output, self.stop).await {
+                Effect::Prepare(instance) => {
+                    let work = self.prepare(instance).await;
+                    Event::Done(work.map(|work| self.prepared = Some(work)))
+                }
+                Effect::Run(instance) => match self.run(instance).await {
+                    Ok((end, remarks)) => Event::Ran(end, remarks),
+                    Err(reason) => Event::Done(Err(reason)),
+                },
+                Effect::Reboot => Event::Done(async { Systemd::find()?.reboot().await }.await),
+                Effect::Report(verdict) => {
+                    turn.handle(Event::Done(Ok(())));
+                    return verdict;
+                }
+                other => unreachable!("the driver has returned {other:?} before the verdict"),
+            };
+            turn.handle(event);
         }
     }
 }
@@ -122,145 +126,50 @@ pub(super) struct Resources {
     pub(super) method: Option<Method>,
     pub(super) file: Option<FetchedFile>,
     pub(super) store: OutputStore,
-    /// Only for a rollout.
-    pub(super) daemon: Option<DaemonLink>,
-    /// The directory of the journal.
-    pub(super) directory: PathBuf,
 }
 
-/// Runs a command until it ends, or until `stop` is notified.
+/// Runs a command or a turn until it has a result, or until `stop` is notified.
 pub(super) async fn run_command(
     order: &Order,
     host: &NodeName,
-    resources: Resources,
-    stop: &Notify,
-) -> TargetResult {
-    let Resources {
+    Resources {
         method,
         file,
         store,
-        daemon,
-        directory,
-    } = resources;
-    let spec = &order.run.request.spec;
+    }: Resources,
+    turn: Option<&mut TurnDriver>,
+    stop: &Notify,
+) -> TargetResult {
     let nonce = order.run.request.nonce;
     let (output, chunks) = mpsc::channel(OUTPUT_QUEUE);
-    let limit = spec.max_output;
-    let write = if is_after_reboot(order) {
+    let limit = order.run.request.spec.max_output;
+    let write = if is_continuation(order) {
         OutputStore::append
     } else {
         OutputStore::write
     };
     let writer = spawn_blocking(move || write(&store, nonce, chunks, limit));
-    let turn = spec
-        .rollout
-        .as_ref()
-        .zip(daemon)
-        .map(|(rollout, daemon)| Turn::new(rollout, daemon, &output));
-    let launcher = Launcher {
+    let mut launcher = Launcher {
         order,
         host,
         method,
         file,
         output: &output,
         stop,
+        prepared: None,
+        file_copy: None,
     };
-    let run = async {
-        let Some(turn) = turn else {
-            return launcher.prepare(None).await?.await;
-        };
-        if !is_reboot(spec) {
-            return roll_out(turn, &launcher).await;
-        }
-        let machine = Systemd::find(&directory)?;
-        let turn = RebootTurn::new(turn, &machine, nonce);
-        if is_after_reboot(order) {
-            return finish_reboot(turn, host, stop).await;
-        }
-        let command = if is_bare_reboot(spec) {
-            None
-        } else {
-            Some(launcher.prepare(None).await?)
-        };
-        begin_reboot(turn, command, host, stop).await
+    let verdict = match turn {
+        Some(turn) => Box::pin(launcher.take_turn(turn)).await,
+        None => Box::pin(launcher.run_once()).await,
     };
-    let ending = Box::pin(run).await;
+    drop(launcher);
     drop(output);
-    match (ending, writer.await) {
-        (Err(Halt::Failed(reason)), _) => TargetResult::new(End::Refused, reason),
-        (Err(Halt::Cancelled), _) => TargetResult::new(End::Cancelled, ""),
-        (Ok(ending), Ok(printed)) => result_of(ending, printed, spec),
-        (Ok(_), Err(error)) => TargetResult::new(End::Interrupted, error.to_string()),
+    match writer.await {
+        _ if !verdict.has_started => TargetResult::new(verdict.end, verdict.remarks.join("; ")),
+        Ok(printed) => result_of(verdict, printed),
+        Err(error) => TargetResult::new(End::Interrupted, error.to_string()),
     }
-}
-
-/// Runs a command while its service is drained, or once for each instance. An error means that it
-/// has not started.
-async fn roll_out(mut turn: Turn<'_>, launcher: &Launcher<'_>) -> Result<Ending, Halt> {
-    let mut ending = change_next(&mut turn, launcher).await?;
-    while ending.end == ProcessEnd::Exited(0) {
-        if let Err(halt) = turn.put_back(launcher.stop.notified()).await {
-            ending.halt(halt);
-        } else if !turn.has_pending_instances() {
-            return Ok(ending);
-        } else {
-            match change_next(&mut turn, launcher).await {
-                Ok(next) => ending.follow_with(next),
-                Err(halt) => ending.halt(halt),
-            }
-        }
-    }
-    ending.remarks.push(turn.abandon().await);
-    Ok(ending)
-}
-
-/// Takes the next instances out of rotation, and runs the command. An error means that it has not
-/// started.
-async fn change_next(turn: &mut Turn<'_>, launcher: &Launcher<'_>) -> Result<Ending, Halt> {
-    let command = launcher.prepare(turn.next_instance().await?).await?;
-    turn.take_out(launcher.stop.notified()).await?;
-    turn.run(command).await
-}
-
-/// Runs a command while the host is drained, and reboots. Returns only after a failure. An error
-/// means that the command has not started.
-async fn begin_reboot(
-    mut reboot: RebootTurn<'_, Systemd>,
-    command: Option<impl Future<Output = Result<Ending, Halt>>>,
-    host: &NodeName,
-    stop: &Notify,
-) -> Result<Ending, Halt> {
-    reboot.take_out(stop.notified()).await?;
-    let mut ending = match command {
-        Some(command) => reboot.turn.run(command).await?,
-        None => Ending::success(),
-    };
-    if ending.end == ProcessEnd::Exited(0) {
-        match reboot.reboot(stop.notified()).await {
-            NoReboot::Resumed(reason) => {
-                ending.halt(Halt::Failed(reason));
-                return Ok(ending);
-            }
-            NoReboot::Drained(halt) => ending.halt(halt),
-        }
-    }
-    ending.remarks.push(reboot.abandon(host).await);
-    Ok(ending)
-}
-
-/// An error means that the turn was interrupted before its reboot.
-async fn finish_reboot(
-    mut reboot: RebootTurn<'_, Systemd>,
-    host: &NodeName,
-    stop: &Notify,
-) -> Result<Ending, Halt> {
-    reboot.restore()?;
-    let mut ending = Ending::success();
-    if let Err(halt) = reboot.put_back(stop.notified()).await {
-        ending.halt(halt);
-        ending.remarks.push(reboot.abandon(host).await);
-    }
-    Ok(ending)
 }
 
 impl Work {
@@ -342,18 +251,19 @@ impl Work {
         }
     }
 
-    /// An error means that the command has not started.
+    /// Also returns the processes that were killed after the program had ended. An error means that
+    /// the command has not started.
     async fn run(
         self,
         order: &Order,
         output: &mpsc::Sender<Vec<u8>>,
         stop: &Notify,
-    ) -> Result<Ending, Halt> {
-        let (end, leftovers) = match self {
+    ) -> Result<(ProcessEnd, Vec<String>), String> {
+        Ok(match self {
             Work::Process { process, input } => process
                 .stream_with_input(input, output, stop.notified())
                 .await
-                .map_err(|error| Halt::Failed(error.to_string()))?,
+                .map_err(|error| error.to_string())?,
             Work::Handler {
                 handler,
                 file,
@@ -362,11 +272,6 @@ impl Work {
                 call_handler(handler, file, instance, order, output, stop.notified()).await,
                 Vec::new(),
             ),
-        };
-        Ok(Ending {
-            end,
-            leftovers,
-            ..Ending::success()
         })
     }
 }
@@ -384,6 +289,11 @@ async fn call_handler(
     let (sender, mut chunks) = mpsc::channel(1);
     let call = Call {
         id: order.id,
+        release: spec
+            .rollout
+            .as_ref()
+            .filter(|rollout| !rollout.reboots)
+            .map(|rollout| rollout.release_name(order.id)),
         domain: spec.domain.clone(),
         arguments: spec.arguments.clone(),
         file,
@@ -464,10 +374,14 @@ fn process_of(
             .environment
             .extend(variables.map(|(name, value)| (name.into(), value)));
     }
-    let own_variables = [
+    let mut own_variables = vec![
         ("HIVEMIND_RUN".to_owned(), id.to_string()),
         ("HIVEMIND_SUBJECT".to_owned(), spec.subject(host)),
     ];
+    if let Some(rollout) = spec.rollout.as_ref().filter(|rollout| !rollout.reboots) {
+        own_variables.push(("HIVEMIND_SERVICE".to_owned(), rollout.service.clone()));
+        own_variables.push(("HIVEMIND_RELEASE".to_owned(), rollout.release_name(id)));
+    }
     process.environment.extend(
         own_variables
             .iter()
@@ -523,21 +437,8 @@ fn find_program(spec: &RunSpec, folder: &Path) -> Result<PathBuf, String> {
         .ok_or_else(missing)
 }
 
-fn result_of(
-    Ending {
-        end,
-        leftovers,
-        remarks,
-        ..
-    }: Ending,
-    printed: Printed,
-    spec: &RunSpec,
-) -> TargetResult {
-    let Printed {
-        mut summary,
-        left_out,
-        error,
-    } = printed;
+/// The end of a command, with remarks for people.
+fn describe_end(end: ProcessEnd, leftovers: &[String], spec: &RunSpec) -> (End, Vec<String>) {
     let (end, reason) = match end {
         ProcessEnd::Exited(status) => (End::Done(status), None),
         ProcessEnd::Signaled(signal) if signal == Signal::XFSZ.as_raw() => (
@@ -561,9 +462,6 @@ fn result_of(
         ),
         ProcessEnd::Stopped => (End::Cancelled, None),
     };
-    if end == End::Done(0) {
-        summary.excerpt = Bytes::new();
-    }
     let killed = leftovers.first().map(|name| {
         let others = if leftovers.len() > 1 {
             format!(" and {} more", leftovers.len() - 1)
@@ -572,17 +470,33 @@ fn result_of(
         };
         format!("killed what it left running: {name}{others}; start such jobs with `setsid`")
     });
-    let truncation = (left_out > 0)
-        .then(|| format!("{left_out} bytes of output are left out; --max-output keeps more"));
-    let reasons: Vec<String> = reason
-        .into_iter()
-        .chain(killed)
-        .chain(error.map(|error| format!("the host could not store all output: {error}")))
-        .chain(remarks)
-        .chain(truncation)
-        .collect();
+    (end, reason.into_iter().chain(killed).collect())
+}
+
+fn result_of(
+    Verdict {
+        end, mut remarks, ..
+    }: Verdict,
+    printed: Printed,
+) -> TargetResult {
+    let Printed {
+        mut summary,
+        left_out,
+        error,
+    } = printed;
+    if end == End::Done(0) {
+        summary.excerpt = Bytes::new();
+    }
+    if let Some(error) = error {
+        remarks.push(format!("the host could not store all output: {error}"));
+    }
+    if left_out > 0 {
+        remarks.push(format!(
+            "{left_out} bytes of output are left out; --max-output keeps more"
+        ));
+    }
     TargetResult {
         output: Some(summary),
-        ..TargetResult::new(end, reasons.join("; "))
+        ..TargetResult::new(end, remarks.join("; "))
     }
 }

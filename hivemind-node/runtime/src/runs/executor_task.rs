@@ -12,20 +12,22 @@ use hivemind_base::atomic_file;
 use hivemind_core::ids::NodeName;
 use hivemind_core::runs::{Executor, ExecutorOutput, Journal, OutputRequest};
 use hivemind_core::settings::Settings;
-use hivemind_core::wire::run::{Progress, RunReport, TargetResult};
-use hivemind_core::wire::run_order::{Order, OutputChunk};
+use hivemind_core::wire::run::{End, Progress, RunReport, TargetResult};
+use hivemind_core::wire::run_order::{Order, OutputChunk, Step};
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::random_bytes;
 use hivemind_storage::DiskBudget;
 use hivemind_types::bounded_map::BoundedMap;
+use hivemind_types::is_continuation;
 use tokio::sync::{Notify, mpsc, watch};
-use tokio::task::{JoinError, JoinSet};
+use tokio::task::{AbortHandle, JoinError, JoinSet};
 
 use super::checked_copy::{FetchedFile, remove_leftovers};
 use super::command::{Resources, run_command};
 use super::executor_message::FromExecutor;
 use super::output_store::OutputStore;
-use super::rollout::DaemonLink;
+use super::rollout::{DaemonLink, Options, Turn, TurnDriver, guarding_turns, load_turn};
+use crate::boot_id::current_boot;
 use crate::commands::Commands;
 use crate::driver::{Clock, ToExecutor};
 use crate::rollout_messages::RolloutReply;
@@ -48,13 +50,18 @@ pub(crate) type SettingsSource =
 /// The end of something that went on in the background.
 enum Job {
     Saved(Result<(), String>),
-    Ended(u128, TargetResult),
+    /// A turn goes on after its result, to watch its release.
+    Ended(u128, TargetResult, Option<Box<TurnDriver>>),
+    Guarded(u128),
     Read(FromExecutor),
 }
 
-struct RunningCommand {
-    stop: Arc<Notify>,
-    rollout_replies: mpsc::Sender<RolloutReply>,
+/// A turn that runs or guards.
+struct OpenTurn {
+    service: String,
+    replies: mpsc::Sender<RolloutReply>,
+    /// Only after its result.
+    guard: Option<AbortHandle>,
 }
 
 pub(super) struct ExecutorTask {
@@ -68,8 +75,11 @@ pub(super) struct ExecutorTask {
     /// The settings as of the last request.
     commands: Commands,
     jobs: JoinSet<Job>,
-    /// The commands by their nonces.
-    running: BTreeMap<u128, RunningCommand>,
+    /// What stops each command, by its nonce.
+    running: BTreeMap<u128, Arc<Notify>>,
+    turns: BTreeMap<u128, OpenTurn>,
+    /// The root service sends on it with each new connection of the daemon.
+    pub(super) connections: watch::Sender<()>,
     /// Where the daemon has the files of the last runs, by their nonces.
     file_paths: BoundedMap<u128, PathBuf, QUEUE>,
 }
@@ -90,6 +100,8 @@ impl ExecutorTask {
             commands: Commands::default(),
             jobs: JoinSet::new(),
             running: BTreeMap::new(),
+            turns: BTreeMap::new(),
+            connections: watch::Sender::default(),
             file_paths: BoundedMap::default(),
         }
     }
@@ -151,6 +163,16 @@ impl ExecutorTask {
                 .map(read_journal)
                 .transpose()?
                 .unwrap_or_default();
+            if self.executor.is_none()
+                && let Some(folder) = self.folder.clone()
+            {
+                for turn in guarding_turns(&folder) {
+                    let nonce = turn.options.nonce;
+                    let mut driver = self.open_turn(turn, &folder);
+                    driver.restore(false);
+                    self.guard(nonce, driver);
+                }
+            }
             // Any key can verify the signatures of others.
             let keys = Arc::new(Ed25519Keys::from_seed(&[0; 32]));
             let seed = u64::from_le_bytes(random_bytes());
@@ -226,19 +248,78 @@ impl ExecutorTask {
                     Job::Read(FromExecutor::OutputEnd(nonce, chunk))
                 });
             }
-            ToExecutor::Turn(reply, details) => {
-                if let Some(command) = self.running.get(&reply.nonce) {
-                    // The command retries its request if the queue is full.
-                    let _ = command
-                        .rollout_replies
-                        .try_send(reply.with_details(*details));
+            ToExecutor::Turn(reply, details) => self.pass_to_turn(reply.with_details(*details)),
+            ToExecutor::Observed(mut reply, observation) => {
+                if let Ok(state) = &mut reply.state {
+                    state.observation = Some(*observation);
                 }
+                self.pass_to_turn(reply);
             }
             ToExecutor::Rollout(_) => {}
             ToExecutor::Describe => {
                 let methods = self.prepare().map(|()| self.commands.describe());
                 self.reply(FromExecutor::Methods(methods));
             }
+        }
+    }
+
+    fn pass_to_turn(&self, reply: RolloutReply) {
+        if let Some(turn) = self.turns.get(&reply.nonce) {
+            // The turn retries its request if the queue is full.
+            let _ = turn.replies.try_send(reply);
+        }
+    }
+
+    /// Ends the guard of any earlier turn, because this one restarts the same instances.
+    fn open_turn(&mut self, turn: Turn, folder: &Path) -> Box<TurnDriver> {
+        let Options { nonce, service, .. } = &turn.options;
+        self.turns.retain(|_, other| match &other.guard {
+            Some(guard) if other.service == *service => {
+                guard.abort();
+                false
+            }
+            _ => true,
+        });
+        let (replies, received) = mpsc::channel(QUEUE);
+        let open = OpenTurn {
+            service: service.clone(),
+            replies,
+            guard: None,
+        };
+        self.turns.insert(*nonce, open);
+        let requests = self.replies.clone();
+        let daemon = DaemonLink::new(
+            &turn.options,
+            requests,
+            received,
+            self.connections.subscribe(),
+        );
+        Box::new(TurnDriver::new(turn, daemon, folder))
+    }
+
+    /// `None` if the order continues a turn that was not saved.
+    fn turn_of(
+        &mut self,
+        order: &Order,
+        options: Options,
+        folder: &Path,
+    ) -> Option<Box<TurnDriver>> {
+        if !is_continuation(order) {
+            return Some(self.open_turn(Turn::new(options, current_boot()), folder));
+        }
+        let mut driver = self.open_turn(load_turn(folder, options)?, folder);
+        driver.restore(true);
+        Some(driver)
+    }
+
+    fn guard(&mut self, nonce: u128, driver: Box<TurnDriver>) {
+        // `run` passes a panic on to the supervisor.
+        let guard = self.jobs.spawn(async move {
+            driver.guard().await;
+            Job::Guarded(nonce)
+        });
+        if let Some(turn) = self.turns.get_mut(&nonce) {
+            turn.guard = Some(guard);
         }
     }
 
@@ -252,9 +333,18 @@ impl ExecutorTask {
         match (job, &mut self.executor) {
             (Job::Read(reply), _) => self.reply(reply),
             (Job::Saved(result), Some((executor, _))) => executor.handle_saved(result),
-            (Job::Ended(nonce, result), Some((executor, _))) => {
+            (Job::Ended(nonce, result, turn), Some((executor, _))) => {
                 self.running.remove(&nonce);
                 executor.handle_end(nonce, result);
+                match turn {
+                    Some(driver) => self.guard(nonce, driver),
+                    None => drop(self.turns.remove(&nonce)),
+                }
+            }
+            (Job::Guarded(nonce), _) => {
+                if !self.running.contains_key(&nonce) {
+                    self.turns.remove(&nonce);
+                }
             }
             (Job::Saved(_) | Job::Ended(..), None) => {}
         }
@@ -275,7 +365,7 @@ impl ExecutorTask {
                 .running
                 .get(&nonce)
                 .into_iter()
-                .for_each(|command| command.stop.notify_one()),
+                .for_each(|stop| stop.notify_one()),
         }
     }
 
@@ -289,17 +379,20 @@ impl ExecutorTask {
         let method = self.commands.find(&spec.method);
         let stop = Arc::new(Notify::new());
         tracing::info!(run = %order.id, key = %order.run.signer, subject = spec.subject(&host), "starting a command");
-        let (rollout_replies, replies) = mpsc::channel(QUEUE);
-        let daemon = spec.rollout.as_ref().map(|rollout| {
-            DaemonLink::new(order.id, nonce, rollout, self.replies.clone(), replies)
-        });
-        self.running.insert(
-            nonce,
-            RunningCommand {
-                stop: Arc::clone(&stop),
-                rollout_replies,
-            },
-        );
+        let mut turn = None;
+        if let Some((rollout, folder)) = spec.rollout.as_ref().zip(self.folder.clone()) {
+            let options = Options::new(order.id, nonce, host.clone(), spec, rollout);
+            turn = self.turn_of(&order, options, &folder);
+            if turn.is_none() {
+                let reason = "the host or its daemon stopped after it had taken the command";
+                let result = TargetResult::new(End::Interrupted, reason);
+                return self.handle_job(Job::Ended(nonce, result, None));
+            }
+        }
+        if matches!(order.step, Step::Stop { .. }) {
+            stop.notify_one();
+        }
+        self.running.insert(nonce, Arc::clone(&stop));
         let (running, old_output): (Vec<u128>, _) =
             (self.running.keys().copied().collect(), store.clone());
         let file = spec
@@ -316,16 +409,14 @@ impl ExecutorTask {
             method,
             file,
             store,
-            daemon,
-            directory: self.folder.clone().expect("the store is in the directory"),
         };
         // `run` passes a panic on to the supervisor.
         self.jobs.spawn(async move {
             // A failure leaves old output, which the next command removes.
             let _ = tokio::task::spawn_blocking(move || old_output.free_up_space(&running)).await;
-            let result = run_command(&order, &host, resources, &stop).await;
+            let result = run_command(&order, &host, resources, turn.as_deref_mut(), &stop).await;
             tracing::info!(run = %order.id, state = result.end.name(), exit_status = result.end.exit_status(), "a command has ended");
-            Job::Ended(nonce, result)
+            Job::Ended(nonce, result, turn)
         });
     }
 }
@@ -417,6 +508,17 @@ mod tests {
             .with_added_variant("Action::DrainFaulty", "only in `FromExecutor::Turn`")
             .with_added_variant("Action::Pause", "only in `FromExecutor::Turn`")
             .with_added_variant("Action::Continue", "only in `FromExecutor::Turn`")
+            .with_added_variant(
+                "Action::Observe",
+                "the service is never newer than its daemon",
+            )
+            .with_added_variant("Action::SetRelease", "the same")
+            .with_added_variant("Action::DrainIfReplaced", "the same")
+            .with_added_variant("Action::Fail", "the same")
+            .with_added_variant(
+                "ToExecutor::Observed",
+                "only as the reply to `Action::Observe`",
+            )
             .assert_unchanged();
     }
 }

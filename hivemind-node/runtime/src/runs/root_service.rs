@@ -107,10 +107,10 @@ pub async fn serve(
     let (replies, mut to_send) = mpsc::channel(QUEUE);
     let (idle_sender, mut is_idle) = tokio::sync::watch::channel(true);
     let budget = hivemind_storage::DiskBudget::of(&folder);
+    let task = ExecutorTask::new(Some(folder), budget, settings, replies);
+    let connections = task.connections.clone();
     // Not supervised: if it fails, the service ends. The daemon reports that, and systemd starts the service again.
-    let mut executor = tokio::spawn(
-        ExecutorTask::new(Some(folder), budget, settings, replies).run(received, idle_sender),
-    );
+    let mut executor = tokio::spawn(task.run(received, idle_sender));
     let mut daemon = Some(listener.accept().await?.0);
     loop {
         let connected = async {
@@ -129,7 +129,10 @@ pub async fn serve(
         tokio::select! {
             biased;
             ended = &mut executor => return Err(ended.map_or_else(io::Error::other, |()| io::Error::other("the executor has ended"))),
-            accepted = listener.accept() => daemon = Some(accepted?.0),
+            accepted = listener.accept() => {
+                daemon = Some(accepted?.0);
+                connections.send_replace(());
+            }
             has_ended = connected => if has_ended {
                 return Ok(());
             },

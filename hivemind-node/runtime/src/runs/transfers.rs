@@ -41,6 +41,7 @@ const MAX_RUNS: usize = 1_024;
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A message that may go on.
+#[allow(clippy::large_enum_variant, reason = "it is passed on at once")]
 pub(super) enum Released {
     ToVoters(RunReport),
     ToExecutor(ToExecutor),

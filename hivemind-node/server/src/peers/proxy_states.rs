@@ -1,4 +1,4 @@
-//! Asks the proxies what they do with the HTTP routes. It needs no quorum.
+//! Asks the proxies, for example what they do with the HTTP routes. It needs no quorum.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -8,6 +8,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::{GuardState, ProxyHandle, RouteState};
+use serde::de::DeserializeOwned;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -26,6 +27,16 @@ pub(crate) type States = Result<ProxyRouteStates, String>;
 
 /// The states of each proxy, by its name.
 pub(crate) async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<String, States> {
+    get_from_proxies(node, view, STATES_PATH, || own_states(node)).await
+}
+
+/// The response of each proxy by its name, or why there is none. `own` gives that of this node.
+pub(crate) async fn get_from_proxies<T: DeserializeOwned + Send + 'static>(
+    node: &NodeHandle,
+    view: &View,
+    path: &str,
+    own: impl Fn() -> T,
+) -> BTreeMap<String, Result<T, String>> {
     let hosts = view.cluster_state.hosts();
     let mut proxies: Vec<&MemberInfo> = hosts
         .map(|host| &**host)
@@ -41,14 +52,14 @@ pub(crate) async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<Stri
     for proxy in proxies {
         let name = proxy.name.to_string();
         if proxy.node == view.node {
-            all.insert(name, Ok(own_states(node)));
+            all.insert(name, Ok(own()));
         } else if !up.contains(&proxy.node) {
             all.insert(name, Err("its daemon is down".to_owned()));
         } else if requests.len() == MAX_ASKED {
             let reason = format!("a node asks only {MAX_ASKED} proxies; ask that host itself");
             all.insert(name, Err(reason));
         } else {
-            let states = ask(node.clone(), proxy.clone());
+            let states = ask(node.clone(), proxy.clone(), path.to_owned());
             // Not supervised: this function waits for the result.
             requests.spawn(async move { (name, states.await) });
         }
@@ -57,8 +68,12 @@ pub(crate) async fn ask_proxies(node: &NodeHandle, view: &View) -> BTreeMap<Stri
     all
 }
 
-async fn ask(node: NodeHandle, proxy: MemberInfo) -> States {
-    let response = timeout(TIMEOUT, get_from(&node, &proxy, STATES_PATH, MAX_BYTES)).await;
+async fn ask<T: DeserializeOwned>(
+    node: NodeHandle,
+    proxy: MemberInfo,
+    path: String,
+) -> Result<T, String> {
+    let response = timeout(TIMEOUT, get_from(&node, &proxy, &path, MAX_BYTES)).await;
     response
         .unwrap_or(Err(CallError::Timeout(TIMEOUT)))
         .map_err(|error| format!("cannot ask its daemon: {error}"))

@@ -8,8 +8,10 @@ use hivemind_api::model::TimelineEntry;
 use hivemind_api::{DEFAULT_HTTP_PORT, DURATION_PATTERN, LIFETIME_PATTERN, START_PATTERN};
 use hivemind_core::duration_text;
 use hivemind_core::regions::{DEFAULT_TABLE, Revision, StreamName, Subject, SubjectFilter};
+use hivemind_sections::REQUEST_HISTORY_SECONDS;
 use hivemind_services::history::Cursor;
 
+use super::parameter::Rule;
 use super::parameter::Rule::{Choices, DefaultText, Flag, MaxLength, Number, Pattern};
 use super::parameter::{Parameter, REVISION_PATTERN, STREAM_PATTERN};
 use super::read_start::{START_FORMS, Start, longest_number, parse_revision};
@@ -144,6 +146,50 @@ pub(crate) const ON_HOST: Field<Option<String>> = Field {
     parse: |text| name_of_page(text).map(Some),
     default: || None,
 };
+
+pub(crate) const SINGLE_HOST: Field<Option<String>> = Field {
+    parameter: Parameter::in_query(
+        "on_host",
+        "List only the instances on this host one by one, and the others as sums.",
+        &[MaxLength(MAX_AFTER_LENGTH)],
+    ),
+    parse: |text| name_of_page(text).map(Some),
+    default: || None,
+};
+
+pub(crate) const SECONDS: Field<u32> = Field {
+    parameter: Parameter::in_query(
+        "seconds",
+        "Only the requests that began within this many seconds.",
+        &[SECONDS_OF_REQUESTS],
+    ),
+    parse: seconds_of_requests,
+    default: || 60,
+};
+
+pub(crate) const STEP: Field<u32> = Field {
+    parameter: Parameter::in_query(
+        "step",
+        "Sum the requests of this many seconds.",
+        &[SECONDS_OF_REQUESTS],
+    ),
+    parse: seconds_of_requests,
+    default: || 60,
+};
+
+const SECONDS_OF_REQUESTS: Rule = Number {
+    max: REQUEST_HISTORY_SECONDS as u16,
+    default: 60,
+};
+
+fn seconds_of_requests(text: &str) -> Result<u32, String> {
+    match text.parse() {
+        Ok(seconds @ 1..=REQUEST_HISTORY_SECONDS) if !text.starts_with('+') => Ok(seconds),
+        _ => Err(format!(
+            "expected a number from 1 to {REQUEST_HISTORY_SECONDS}"
+        )),
+    }
+}
 
 pub(crate) const DOWN: Field<bool> = Field {
     parameter: Parameter::in_query(

@@ -20,6 +20,7 @@ mod recovery;
 mod refusal_error;
 mod regions;
 mod registry;
+mod releases;
 mod route_guards;
 mod runs;
 pub(crate) mod security;
@@ -58,6 +59,7 @@ static RESOURCES: &[&[Route]] = &[
     route_guards::ROUTES,
     services::http_routes::ROUTES,
     services::listeners::ROUTES,
+    services::requests::ROUTES,
     member_actions::ROUTES,
     member_history::ROUTES,
     members::ROUTES,
@@ -84,6 +86,7 @@ static RESOURCES: &[&[Route]] = &[
     registry::leader::ROUTES,
     registry::services::ROUTES,
     registry::web_hooks::ROUTES,
+    releases::ROUTES,
     runs::ROUTES,
     services::ROUTES,
     status::ROUTES,

@@ -611,6 +611,7 @@ fn run_json(run: &RunSummary) -> model::Run {
             .as_ref()
             .map(|cancellation| cancellation.reason.clone()),
         rollout: rollout.map(|rollout| rollout.service.clone()),
+        release: rollout.and_then(|rollout| rollout.release.clone()),
         replace: rollout.is_some_and(|rollout| rollout.replaces),
         reboot: spec.rollout.as_ref().is_some_and(|rollout| rollout.reboots),
         file: spec.file.as_ref().map(file_json),

@@ -152,6 +152,7 @@ fn candidate(
         member.and_then(|member| DrainOwner::of_host(member)),
         owner_of_entry(&host.services, entry),
     );
+    let release = host.services.release_of(entry);
     let listed = ListedInstance {
         written_name: (entry.name != name).then(|| entry.name.clone()),
         name,
@@ -180,6 +181,9 @@ fn candidate(
         awaits_check: shows_health && host.services.awaits_check(entry),
         flapping: shows_health && host.services.is_flapping(entry),
         lost_listener: shows_health && entry.lost_listener,
+        crashes: Some(entry.crashes).filter(|count| *count > 0),
+        release: release.map(|release| release.name.clone()),
+        release_run: release.map(|release| release.run.to_string()),
         worker: entry.is_worker,
         drained_by_run: run.map(|run| run.to_string()),
         down_since_ms: None,

@@ -15,6 +15,7 @@ use std::time::Duration;
 use hivemind_base::supervisor::Backoff;
 use tokio::time::Instant;
 
+use super::crashes::Crashes;
 use crate::health_checks::{CheckLink, QUICK_RESULTS};
 
 /// The time between two looks at a watched port. It leaves the rest of 0.1 s for publishing a
@@ -61,6 +62,9 @@ enum State {
 
 pub(super) struct Instance {
     pub(super) checks: Checks,
+    /// Whether it is drained, or its machine shuts down. A loss is then no crash.
+    pub(super) may_stop: bool,
+    pub(super) crashes: Crashes,
     state: State,
     /// The listeners at the last look.
     sockets: Sockets,
@@ -78,6 +82,8 @@ impl Instance {
     pub(super) fn new(now: Instant) -> Self {
         Instance {
             checks: Checks::default(),
+            may_stop: false,
+            crashes: Crashes::default(),
             state: State::Unwatched { retries: RETRIES },
             sockets: Sockets::new(),
             next_look: now,
@@ -168,6 +174,9 @@ impl Instance {
     }
 
     fn note_loss(&mut self, now: Instant) {
+        if !self.may_stop {
+            self.crashes.add(now);
+        }
         if now >= self.held_until + CALM {
             self.losses = 0;
         }

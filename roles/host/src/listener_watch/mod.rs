@@ -7,6 +7,7 @@
 //! The watch opens no connection. It covers an instance only if a listener on this machine has
 //! served its port while its checks passed. That leaves out other machines, UDP and NAT rules.
 
+mod crashes;
 mod instance;
 
 use std::collections::BTreeMap;
@@ -61,10 +62,12 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn verdict(&self) -> (bool, bool) {
+    fn verdict(&self) -> (bool, bool, bool, u32) {
         (
             self.instance.has_lost_listener(),
             self.instance.is_crash_loop(),
+            self.instance.crashes.are_frequent(),
+            self.instance.crashes.published(),
         )
     }
 
@@ -78,6 +81,7 @@ impl Candidate {
         }
         let before = self.verdict();
         self.instance.update(sockets, now);
+        self.instance.crashes.update(now);
         if self.instance.has_lost_listener() && !before.0 {
             tracing::info!("{} has stopped listening", self.name);
         }
@@ -135,6 +139,7 @@ impl ListenerWatch {
                 instance.next_look = now;
             }
             instance.checks = checks;
+            instance.may_stop = entry.drain.is_some() || services.is_shutting_down;
             let candidate = Candidate {
                 name: entry.into(),
                 endpoint,
@@ -159,11 +164,10 @@ impl ListenerWatch {
     /// Sets the hints as of the last look.
     pub(crate) fn add_hints(&self, services: &mut HostServices) {
         for entry in &mut services.entries {
-            entry.lost_listener = !entry.checks.is_empty()
-                && self
-                    .candidates
-                    .get(&entry.key())
-                    .is_some_and(|candidate| candidate.instance.has_lost_listener());
+            let instance = self.candidates.get(&entry.key()).map(|own| &own.instance);
+            entry.lost_listener =
+                !entry.checks.is_empty() && instance.is_some_and(Instance::has_lost_listener);
+            entry.crashes = instance.map_or(0, |instance| instance.crashes.published());
         }
     }
 
@@ -181,20 +185,25 @@ impl ListenerWatch {
         }
     }
 
-    /// One for each instance that a crash loop keeps out of rotation. Its checks may all pass.
+    /// One for each instance that keeps crashing. Its checks may all pass.
     pub(crate) fn problems(&self) -> impl Iterator<Item = Symptom> {
-        let describe = |Candidate { name, .. }: &Candidate| {
-            let message = format!(
-                "the service `{name}` keeps restarting. Until it has listened for a minute, clients get other instances if \
-                 there are any. Look at its log"
-            );
-            Symptom::new(ProblemKind::Role, "restarts", message)
-                .about(ProblemSubject::Service(name.to_string()))
+        let describe = |Candidate { name, instance, .. }: &Candidate| {
+            let message = if instance.is_crash_loop() {
+                format!(
+                    "the service `{name}` keeps restarting. Until it has listened for a minute, clients get other instances if \
+                     there are any. Look at its log"
+                )
+            } else if instance.crashes.are_frequent() {
+                format!(
+                    "the service `{name}` has crashed or restarted at least three times in ten minutes. Look at its log"
+                )
+            } else {
+                return None;
+            };
+            let symptom = Symptom::new(ProblemKind::Role, "restarts", message);
+            Some(symptom.about(ProblemSubject::Service(name.to_string())))
         };
-        self.candidates
-            .values()
-            .filter(|candidate| candidate.instance.is_crash_loop())
-            .map(describe)
+        self.candidates.values().filter_map(describe)
     }
 
     fn next_look(&self) -> Option<Instant> {

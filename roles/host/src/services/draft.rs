@@ -6,8 +6,8 @@ use std::net::IpAddr;
 
 use hivemind_sections::ServiceRequestError::{self, Conflict, Forbidden, Invalid, NotFound};
 use hivemind_sections::catalog::{
-    Change, ChangeRequest, CheckKey, CheckSpec, Probe, RolloutStage, ServiceEntry, ServiceKey,
-    Target,
+    Change, ChangeRequest, CheckKey, CheckSpec, InstalledRelease, Probe, RolloutStage,
+    ServiceEntry, ServiceKey, ServiceReleases, Target,
 };
 use hivemind_sections::limits::short_line;
 use hivemind_sections::{DEFAULT_WEIGHT, Health, HealthStatus, ServiceSelector, ServicesSize};
@@ -78,6 +78,7 @@ impl Effects {
             drains,
             registry_drains,
             rollout_drains,
+            releases,
         } = &self.registrations;
         // Any replacement or removal would leave fewer.
         let are_all_new = with_id.entries.len()
@@ -96,7 +97,8 @@ impl Effects {
             .all(|(check, _)| keys.contains(&check.service));
         let has_same_drains = *drains == before.drains
             && *registry_drains == before.registry_drains
-            && *rollout_drains == before.rollout_drains;
+            && *rollout_drains == before.rollout_drains
+            && *releases == before.releases;
         let spares_files = self.edits.is_empty() && self.not_in_files.is_empty();
         (are_all_new && has_only_own_checks && has_same_drains && spares_files).then_some(&self.put)
     }
@@ -120,6 +122,7 @@ impl Draft<'_> {
             Change::Remove(target) => self.remove(&target),
             Change::Drain(target, reason) => self.drain(&target, reason.as_deref()),
             Change::Rollout(service, stage, spared) => self.roll_out(service, stage, spared),
+            Change::Release(service, release, spared) => self.set_release(service, release, spared),
             Change::Report(target, health) => self.report(&target, health),
             Change::PutCheck(key, check) => self.put_check(key, *check),
             Change::RemoveCheck(id) => self.remove_check(&id),
@@ -446,6 +449,30 @@ impl Draft<'_> {
         Ok(())
     }
 
+    fn set_release(
+        &mut self,
+        service: String,
+        release: InstalledRelease,
+        spared: BTreeSet<String>,
+    ) -> Result<(), ServiceRequestError> {
+        /// Beyond this number, the services without an instance are forgotten.
+        const MANY_SERVICES: usize = 64;
+
+        self.authorize(Source::Files, &ServiceEntry::new(&service, 0))?;
+        self.effects.keeps_results = true;
+        let Registrations {
+            with_id, releases, ..
+        } = &mut self.effects.registrations;
+        if releases.len() > MANY_SERVICES {
+            let all = self.in_files.entries.iter().chain(&with_id.entries);
+            let labels: BTreeSet<String> = all.map(ServiceEntry::label).collect();
+            releases.retain(|label, _| labels.contains(label));
+        }
+        let new = ServiceReleases::new(release, spared, releases.get(&service));
+        releases.insert(service, new);
+        Ok(())
+    }
+
     fn roll_out(
         &mut self,
         service: String,
@@ -491,6 +518,7 @@ impl Draft<'_> {
                 drains,
                 registry_drains,
                 rollout_drains,
+                ..
             } = &mut self.effects.registrations;
             let key = entry.key();
             if source != Source::Registry || !self.effects.concerned.contains(&(&entry).into()) {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_sections::ServiceRequestError;
 use hivemind_sections::catalog::{
-    CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey,
+    CheckKey, CheckSpec, HostServices, Probe, ServiceEntry, ServiceKey, ServiceReleases,
 };
 
 use super::rollout_drains::RolloutDrains;
@@ -26,6 +26,8 @@ pub(super) struct Registrations {
     /// registers again when it restarts.
     pub(super) registry_drains: BTreeMap<String, String>,
     pub(super) rollout_drains: RolloutDrains,
+    /// They outlast the instances of their services too.
+    pub(super) releases: BTreeMap<String, ServiceReleases>,
 }
 
 impl Registrations {
@@ -89,6 +91,7 @@ impl Registrations {
         }
         services.registry_drains.clone_from(&self.registry_drains);
         self.rollout_drains.add_to(&mut services);
+        services.releases.clone_from(&self.releases);
         services
     }
 }

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, io};
 
 use hivemind_base::atomic_file;
-use hivemind_sections::catalog::{CheckKey, ServiceKey};
+use hivemind_sections::catalog::{CheckKey, ServiceKey, ServiceReleases};
 use hivemind_sections::{Health, ServiceRequestError, ServicesSize};
 use hivemind_types::ids::Digest256;
 use hivemind_types::keys::hash;
@@ -27,7 +27,7 @@ use crate::health_checks::{Report, Reports};
 const INSTANCES_FILE: &str = "host-instances.json";
 /// The reports of their checks.
 const REPORTS_FILE: &str = "host-reports.toml";
-/// The drains and reports of all other instances.
+/// The drains and reports of all other instances, and the releases of all.
 const STATE_FILE: &str = "host-state.toml";
 /// The content of the host files when they were last valid.
 const LAST_VALID_FILE: &str = "host-last-valid.json";
@@ -42,6 +42,8 @@ struct StateFile {
     drained_in_registry: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "RolloutDrains::is_empty")]
     drained_by_rollouts: RolloutDrains,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    releases: BTreeMap<String, ServiceReleases>,
     reports: BTreeMap<String, StoredReport>,
 }
 
@@ -210,6 +212,7 @@ impl Store {
         }
         registrations.registry_drains = state.drained_in_registry;
         registrations.rollout_drains = state.drained_by_rollouts;
+        registrations.releases = state.releases;
         let mut reports: Reports = state
             .reports
             .into_iter()
@@ -323,6 +326,7 @@ fn state_files(registrations: &Registrations, reports: &Reports) -> [(&'static s
     let mut state = StateFile {
         drained_in_registry: registrations.registry_drains.clone(),
         drained_by_rollouts: registrations.rollout_drains.clone(),
+        releases: registrations.releases.clone(),
         ..StateFile::default()
     };
     for (key, reason) in registrations

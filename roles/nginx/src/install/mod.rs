@@ -47,6 +47,7 @@ use crate::incremental_render::IncrementalRenderer;
 use crate::options::{ClientSettings, TemplateOptions};
 use crate::protections::Protections;
 use crate::render::{ConfigText, RenderError, load_template, render};
+use crate::request_log::RequestLog;
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
 
@@ -157,6 +158,10 @@ pub struct Installer {
     /// Set while the configuration has no HTTPS, because nginx cannot get its port.
     taken_port: Option<TakenPort>,
     http_block: HttpBlock,
+    /// The path of the socket to which nginx reports its requests.
+    pub(crate) request_socket: Option<String>,
+    /// The user of nginx's workers after the last installation, unless that is root.
+    pub(crate) worker_user: Option<u32>,
     /// Used unless the operator has a template.
     renderer: IncrementalRenderer,
 }
@@ -185,8 +190,15 @@ impl Installer {
             former: Protections::default(),
             taken_port: None,
             http_block: HttpBlock::default(),
+            request_socket: None,
+            worker_user: None,
             renderer: IncrementalRenderer::default(),
         }
+    }
+
+    /// The place for the socket of a daemon that gets none from systemd.
+    pub(crate) fn own_request_socket(&self) -> PathBuf {
+        self.files.config.with_extension("requests")
     }
 
     /// Uses these settings instead of the default ones.
@@ -343,6 +355,7 @@ impl Installer {
         let pid_file = main_file
             .pid_file()
             .unwrap_or_else(|| nginx.default_pid_file.clone());
+        self.worker_user = old_workers::user(&pid_file);
         let workers_problem = old_workers::problem(&pid_file, main_file.workers());
         let rendered = self.render(data, &template)?;
         let listen = self.content.listen[0];
@@ -422,6 +435,11 @@ impl Installer {
                 .unwrap_or_default(),
             self.http_block,
         );
+        if let (Some(socket), Some(nginx)) = (&self.request_socket, &self.nginx) {
+            let own = self.http_block.access_log;
+            let log = RequestLog::new(socket, own, &nginx.default_access_log);
+            config.options.request_log = Some(log);
+        }
         let mut text = if self.files.template.is_some() {
             render(&config, template)?
         } else {

@@ -67,6 +67,20 @@ pub(crate) fn problem(pid_file: &Path, per_reload: Option<usize>) -> Option<Stri
     ))
 }
 
+/// The user of the workers. A worker that has just started is still root.
+pub(super) fn user(pid_file: &Path) -> Option<u32> {
+    let user_of = |child: i32| {
+        let status = fs::read_to_string(format!("/proc/{child}/status")).ok()?;
+        let (_, ids) = status.split_once("\nUid:")?;
+        ids.split_whitespace().next()?.parse().ok()
+    };
+    children(pid_file)?
+        .into_iter()
+        .rev()
+        .filter_map(user_of)
+        .find(|user| *user != 0)
+}
+
 /// `None` if the processes of nginx are not visible.
 fn children(pid_file: &Path) -> Option<Vec<i32>> {
     let master: u32 = fs::read_to_string(pid_file).ok()?.trim().parse().ok()?;

@@ -79,6 +79,8 @@ pub(crate) struct Program {
     pub(crate) build: Build,
     /// The process id file, unless the main configuration file names another.
     pub(crate) default_pid_file: PathBuf,
+    /// The access log of a configuration that names none.
+    pub(crate) default_access_log: String,
 }
 
 impl Program {
@@ -113,16 +115,15 @@ impl Program {
                 version: version.to_owned(),
             });
         }
-        let pid_file = text
-            .split("--pid-path=")
-            .nth(1)
-            .and_then(|rest| rest.split_whitespace().next())
-            .unwrap_or("/run/nginx.pid");
+        let option = |name: &str| text.split(name).nth(1)?.split_whitespace().next();
+        let pid_file = option("--pid-path=").unwrap_or("/run/nginx.pid");
+        let access_log = option("--http-log-path=").unwrap_or("logs/access.log");
         Ok(Program {
             path: path.to_owned(),
             version: version.to_owned(),
             build,
             default_pid_file: pid_file.into(),
+            default_access_log: access_log.to_owned(),
         })
     }
 

@@ -10,8 +10,9 @@ use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{Run, RunTable};
 use hivemind_core::wire::access::CredentialId;
 use hivemind_core::wire::run::{End, RunSpec, SignedRun, TargetResult, TargetState};
-use hivemind_core::wire::run_order::{Order, Step};
+use hivemind_core::wire::run_order::Order;
 use hivemind_records::Rollouts;
+use hivemind_types::{RolloutExt as _, is_continuation};
 
 use super::{CheckContext, Invariant, Violation};
 
@@ -177,8 +178,8 @@ impl RunChecker {
         {
             return violation(Invariant::S10, "although no sender has signed that");
         }
-        if reboots(spec) && order.step == (Step::Start { token: 0 }) {
-            // This is the part after the boot, which has no command.
+        if is_continuation(order) {
+            // This is the rest of a turn. Its own property test checks which commands it starts.
             return Ok(());
         }
         let execution = self.executions.entry((nonce, at.name.clone())).or_default();
@@ -205,8 +206,15 @@ impl RunChecker {
         }
         let has_same_subject = |other: &Order| {
             let own = &other.run.request.spec;
-            let is_after_boot = reboots(own) && other.step == (Step::Start { token: 0 });
-            own.retries == 0 && !is_after_boot && own.domain == spec.domain
+            // A rollback does not wait for the rollout of another service.
+            let is_passed =
+                own.rollout
+                    .as_ref()
+                    .zip(spec.rollout.as_ref())
+                    .is_some_and(|(first, second)| {
+                        (first.replaces || second.replaces) && !first.excludes(second)
+                    });
+            own.retries == 0 && !is_continuation(other) && !is_passed && own.domain == spec.domain
         };
         if running.any(has_same_subject) {
             violation(Invariant::S10, "while another one with its subject ran")

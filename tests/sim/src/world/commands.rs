@@ -138,6 +138,7 @@ impl World {
         is_reported: bool,
     ) -> Result<Option<u64>, Violation> {
         let rules = [AllowRule {
+            service: None,
             method: None,
             key: self.signing_key().public(),
         }];

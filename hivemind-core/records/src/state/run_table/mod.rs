@@ -1,5 +1,6 @@
 //! All runs of a region, and the descriptions of their hosts.
 
+mod releases;
 mod rollouts;
 pub(crate) mod turn_changes;
 
@@ -60,6 +61,12 @@ pub struct RunTable {
     bytes: u64,
     /// Counts the changes of runs.
     version: u64,
+    /// Counts the changes of `hosts` in this process.
+    #[serde(skip)]
+    descriptions_version: u64,
+    /// Whether the region has [`Rules::Jobs`](crate::request::Rules::Jobs).
+    #[serde(skip)]
+    pub(crate) has_job_rules: bool,
 }
 
 fn digest_of(run: &SignedRun) -> Digest256 {
@@ -75,6 +82,8 @@ impl RunTable {
             hosts: BoundedMap::default(),
             bytes: 0,
             version: 0,
+            descriptions_version: 0,
+            has_job_rules: false,
         }
     }
 
@@ -108,6 +117,26 @@ impl RunTable {
         self.hosts.get(host).map(AsRef::as_ref)
     }
 
+    /// All hosts that have described themselves.
+    pub fn descriptions(&self) -> impl Iterator<Item = (&NodeName, &HostDescription)> {
+        let all = (0..self.hosts.len()).filter_map(|position| self.hosts.at(position));
+        all.map(|(host, own)| (host, &**own))
+    }
+
+    /// Grows with each new description, until the table is loaded again.
+    pub fn descriptions_version(&self) -> u64 {
+        self.descriptions_version
+    }
+
+    /// Whether `run` is a rollback that need not wait for `other`, a rollout of another service.
+    fn is_independent(&self, run: &Run, other: &Run) -> bool {
+        self.has_job_rules
+            && run.replaces()
+            && other
+                .service()
+                .is_some_and(|own| Some(own) != run.service())
+    }
+
     /// The runs before one, the newest first.
     fn runs_before(&self, id: RunId) -> impl Iterator<Item = &Run> {
         self.runs.range(..id).rev().map(|(_, run)| run)
@@ -125,8 +154,9 @@ impl RunTable {
         self.earlier_blocker(run, host)
             .or_else(|| self.active_rollout(run))
             .or_else(|| {
-                self.open_runs()
-                    .find(|other| other.has_overtaken(run, host))
+                self.open_runs().find(|other| {
+                    other.has_overtaken(run, host) && !self.is_independent(run, other)
+                })
             })
             .map(|other| other.summary().id)
     }
@@ -137,7 +167,7 @@ impl RunTable {
         let mut blockers = self
             .open_runs()
             .take_while(|other| other.summary().id < run.summary().id)
-            .filter(|other| other.blocks(host, spec));
+            .filter(|other| other.blocks(host, spec) && !self.is_independent(run, other));
         let first = blockers.next()?;
         if spec.rollout.is_none() || first.rolls_out_same_service(spec) {
             return Some(first);
@@ -229,7 +259,8 @@ impl RunTable {
                 return Err(RunError::TooLong);
             }
             RunCommand::Describe { host, description } => {
-                drop(self.hosts.insert(host, Arc::new(description)))
+                self.hosts.insert(host, Arc::new(description));
+                self.descriptions_version += 1;
             }
         }
         Ok(None)

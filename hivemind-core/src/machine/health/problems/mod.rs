@@ -27,7 +27,7 @@ use crate::ids::{NodeId, NodeName};
 use crate::machine::Machine;
 use crate::machine::recovery::recovery_notice;
 use crate::regions::GLOBAL;
-use crate::runs::missed_rollouts::MissedRollouts;
+use crate::runs::stale_releases::StaleReleases;
 
 impl Machine {
     /// Replaces what the driver finds wrong.
@@ -49,8 +49,8 @@ impl Machine {
             && state.is_voter(own)
             && !condition.stale
         {
-            found.extend(missed_rollouts(
-                &mut self.problems.missed_rollouts,
+            found.extend(stale_releases(
+                &mut self.problems.stale_releases,
                 &self.groups,
                 state,
             ));
@@ -100,9 +100,9 @@ impl Machine {
     }
 }
 
-/// The hosts that are back, and have missed a rollout.
-fn missed_rollouts(
-    missed: &mut MissedRollouts,
+/// The hosts that lack the current release of a service.
+fn stale_releases(
+    stale: &mut StaleReleases,
     groups: &Groups,
     state: &ClusterState,
 ) -> Vec<Symptom> {
@@ -113,7 +113,7 @@ fn missed_rollouts(
         let member = state.member_by_name(host);
         member.is_some_and(|member| !state.has_failed(member.node))
     };
-    missed.symptoms(runs, is_up)
+    stale.symptoms(runs, is_up)
 }
 
 /// Whether `hivemind problems` reports it if the member `own` cannot connect to `node`. Behind NAT,

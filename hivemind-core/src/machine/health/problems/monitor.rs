@@ -17,7 +17,7 @@ use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName, RequestId};
 use crate::node_message::symptoms::{LastingSymptom, as_problems};
 use crate::problem::{Finding, MAX_PROBLEMS, Problem, ProblemKind};
-use crate::runs::missed_rollouts::MissedRollouts;
+use crate::runs::stale_releases::StaleReleases;
 use crate::time::{Now, Time, Timestamp};
 
 /// A node repeats its problems to the voters this often, while it has any.
@@ -172,7 +172,7 @@ pub(crate) struct ProblemMonitor {
     /// What the driver found.
     pub(crate) driver_symptoms: Vec<Symptom>,
     pub(super) drain: OwnDrain,
-    pub(super) missed_rollouts: MissedRollouts,
+    pub(super) stale_releases: StaleReleases,
     /// Whether its last check has found damage in a Raft log or snapshot.
     pub(crate) has_damaged_logs: bool,
     /// The last time when a node said that the cluster was recovered, without the required

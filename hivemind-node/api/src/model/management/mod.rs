@@ -24,6 +24,8 @@ mod queue;
 mod recovery;
 mod region_copies;
 mod regions;
+mod releases;
+mod requests;
 mod runs;
 mod salvage;
 mod status;
@@ -76,6 +78,8 @@ pub use region_copies::{
 pub use regions::{
     Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions, StateMachineReport,
 };
+pub use releases::{Release, ReleaseResult, Releases};
+pub use requests::{InstanceRequests, RequestStep, ServiceRequests};
 pub use runs::{
     CancelBody, HostMethod, PossibleTarget, PossibleTargets, ReplacedTurn, Run, RunBody, RunDetail,
     RunOutput, RunOutputSummary, RunRef, RunTarget, RunTargetState, Runs, SelectedTargets,

@@ -158,6 +158,9 @@ pub struct Run {
     /// The service that each target drains for the command. Missing unless the run is a rollout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<String>,
+    /// The name that the rollout gives its release. Missing if that is the id of the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub release: Option<String>,
     /// Whether the rollout replaces the earlier ones of its service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replace: bool,

@@ -1,4 +1,4 @@
-//! Reboots this machine, and remembers the turn across the boot.
+//! Reboots this machine.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,11 +9,11 @@ use hivemind_base::atomic_file;
 use hivemind_base::process::{DEFAULT_PATH, Process, ProcessEnd};
 use nix::unistd::Uid;
 use serde::{Deserialize, Serialize};
-use tokio::task::spawn_blocking;
 
+use super::turn::{Options, Turn};
 use crate::boot_id::current_boot;
 
-/// The file with the [`BootRecord`] of the last reboot, beside the journal.
+/// The file with the [`BootRecord`] of version 0.1.5, beside the journal.
 const FILE: &str = "reboot-1";
 /// This directory exists if systemd has booted the machine; see sd_booted(3).
 const SYSTEMD: &str = "/run/systemd/system";
@@ -29,40 +29,32 @@ pub fn forbid_reboots() {
     IS_FORBIDDEN.store(true, Ordering::SeqCst);
 }
 
-/// What a turn must know after the boot. It is saved when the command has succeeded.
+/// What version 0.1.5 has saved when the command of a reboot had succeeded.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(in crate::runs) struct BootRecord {
-    pub(super) nonce: u128,
+struct BootRecord {
+    nonce: u128,
     /// A hash of the boot id before the reboot.
-    pub(super) boot: u64,
-    /// The services that must return.
-    pub(super) services: BTreeSet<String>,
-}
-
-/// The machine of a turn. Tests replace it. All errors are for people.
-pub(in crate::runs) trait Boot: Sync {
-    /// A hash of the current boot id.
-    fn id(&self) -> u64;
-
-    /// The last record that was saved.
-    fn load(&self) -> Result<Option<BootRecord>, String>;
-
-    /// Returns when the record is durable.
-    fn save(&self, record: BootRecord) -> impl Future<Output = Result<(), String>> + Send;
-
-    /// Begins an orderly shutdown.
-    fn reboot(&self) -> impl Future<Output = Result<(), String>> + Send;
-}
-
-pub(in crate::runs) struct Systemd {
     boot: u64,
-    file: PathBuf,
+    /// The services that must return.
+    services: BTreeSet<String>,
+}
+
+/// The turn of a reboot whose command has upgraded hivemind.
+pub(super) fn former_reboot(directory: &Path, options: Options) -> Option<Turn> {
+    let json = atomic_file::read(&directory.join(FILE)).ok()??;
+    let record: BootRecord = serde_json::from_slice(&json).ok()?;
+    (options.reboots && record.nonce == options.nonce)
+        .then(|| Turn::shutting_down(options, record.boot, record.services))
+}
+
+/// All errors are for people.
+pub(in crate::runs) struct Systemd {
     systemctl: PathBuf,
 }
 
 impl Systemd {
     /// Fails if this process could not reboot the machine, or could not tell that it has.
-    pub(in crate::runs) fn find(directory: &Path) -> Result<Self, String> {
+    pub(in crate::runs) fn find() -> Result<Self, String> {
         if IS_FORBIDDEN.load(Ordering::SeqCst) {
             return Err(FORBIDDEN.to_owned());
         }
@@ -80,42 +72,16 @@ impl Systemd {
         let mut paths = DEFAULT_PATH
             .split(':')
             .map(|path| Path::new(path).join("systemctl"));
+        current_boot().ok_or(
+            "this host cannot confirm a reboot, because /proc/sys/kernel/random/boot_id is unreadable",
+        )?;
         Ok(Systemd {
-            boot: current_boot().ok_or(
-                "this host cannot confirm a reboot, because \
-                                        /proc/sys/kernel/random/boot_id is unreadable",
-            )?,
-            file: directory.join(FILE),
             systemctl: paths.find(|path| path.is_file()).ok_or(no_systemd)?,
         })
     }
-}
 
-impl Boot for Systemd {
-    fn id(&self) -> u64 {
-        self.boot
-    }
-
-    fn load(&self) -> Result<Option<BootRecord>, String> {
-        let read = || -> std::io::Result<Option<BootRecord>> {
-            match atomic_file::read(&self.file)? {
-                Some(json) => Ok(Some(serde_json::from_slice(&json)?)),
-                None => Ok(None),
-            }
-        };
-        read().map_err(|error| format!("cannot read {}: {error}", self.file.display()))
-    }
-
-    async fn save(&self, record: BootRecord) -> Result<(), String> {
-        let json = serde_json::to_vec(&record).expect("texts and numbers are valid JSON");
-        let file = self.file.clone();
-        spawn_blocking(move || atomic_file::replace(&file, &json))
-            .await
-            .map_err(|error| error.to_string())?
-            .map_err(|error| format!("cannot write {}: {error}", self.file.display()))
-    }
-
-    async fn reboot(&self) -> Result<(), String> {
+    /// Begins an orderly shutdown.
+    pub(in crate::runs) async fn reboot(&self) -> Result<(), String> {
         let mut process = Process::new([&self.systemctl]);
         process.arguments = vec!["reboot".into()];
         process.deadline = SYSTEMCTL_TIMEOUT;
@@ -138,7 +104,7 @@ mod tests {
     #[test]
     fn a_process_that_forbids_reboots_has_no_machine_to_reboot() {
         forbid_reboots();
-        let error = Systemd::find(Path::new("unused")).err();
+        let error = Systemd::find().err();
         assert_eq!(error.as_deref(), Some(FORBIDDEN));
     }
 

@@ -2,11 +2,14 @@
 
 use std::time::Duration;
 
-use hivemind_core::wire::run::{Rollout, RunId};
-use tokio::sync::mpsc;
+use hivemind_pki::random_bytes;
+use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, Scope, ServiceState};
+use super::turn::Options;
+use crate::rollout_messages::{
+    Action, Observation, RolloutReply, RolloutRequest, Scope, ServiceState, WatchRequest,
+};
 use crate::runs::executor_message::FromExecutor;
 
 /// A request without a reply is sent again after this time.
@@ -20,55 +23,76 @@ pub(in crate::runs) struct DaemonLink {
     reboots: bool,
     requests: mpsc::Sender<FromExecutor>,
     replies: mpsc::Receiver<RolloutReply>,
+    /// Changes with each new connection of the daemon.
+    connections: watch::Receiver<()>,
+    has_restarted: bool,
 }
 
 impl DaemonLink {
     pub(in crate::runs) fn new(
-        run: RunId,
-        nonce: u128,
-        rollout: &Rollout,
+        options: &Options,
         requests: mpsc::Sender<FromExecutor>,
         replies: mpsc::Receiver<RolloutReply>,
+        connections: watch::Receiver<()>,
     ) -> Self {
         DaemonLink {
             last: RolloutRequest {
-                nonce,
-                number: 0,
-                run,
-                service: rollout.service.clone(),
+                nonce: options.nonce,
+                // A reply to a former process of this turn may still arrive.
+                number: u64::from(u32::from_le_bytes(random_bytes())) << 16,
+                run: options.run,
+                service: options.service.clone(),
                 action: Action::Read,
                 scope: Scope::default(),
             },
-            reboots: rollout.reboots,
+            reboots: options.reboots,
             requests,
             replies,
+            connections,
+            has_restarted: false,
         }
     }
 
-    /// What the next requests are about.
-    pub(super) fn scope(&self) -> &Scope {
-        &self.last.scope
+    /// Whether the daemon has connected again since the last call.
+    pub(super) fn has_restarted(&mut self) -> bool {
+        std::mem::take(&mut self.has_restarted)
     }
 
-    pub(super) fn set_scope(&mut self, scope: Scope) {
-        self.last.scope = scope;
+    pub(super) async fn observe(&mut self, request: WatchRequest) -> Result<Observation, String> {
+        let state = self.ask(Action::Observe(request), Scope::default()).await?;
+        Ok(state.observation.unwrap_or_default())
     }
 
     /// The daemon carries out the actions in order, also if this future is dropped. The error is
     /// for people.
-    pub(super) async fn ask(&mut self, action: Action) -> Result<ServiceState, String> {
+    pub(super) async fn ask(
+        &mut self,
+        action: Action,
+        scope: Scope,
+    ) -> Result<ServiceState, String> {
         self.last.number += 1;
         self.last.action = action;
         for _ in 0..ATTEMPTS {
+            self.has_restarted |= self.connections.borrow_and_update().has_changed();
             // A full queue is like a lost request.
             let _ = self.requests.try_send(FromExecutor::Turn {
                 request: self.last.clone(),
-                scope: self.last.scope.clone(),
+                scope: scope.clone(),
                 reboots: self.reboots,
             });
-            while let Ok(Some(reply)) = timeout(REPEAT_AFTER, self.replies.recv()).await {
-                if reply.number == self.last.number {
-                    return reply.state;
+            loop {
+                let reply = tokio::select! {
+                    biased;
+                    Ok(()) = self.connections.changed() => {
+                        self.has_restarted = true;
+                        break;
+                    }
+                    reply = timeout(REPEAT_AFTER, self.replies.recv()) => reply,
+                };
+                match reply {
+                    Ok(Some(reply)) if reply.number == self.last.number => return reply.state,
+                    Ok(Some(_)) => {}
+                    Ok(None) | Err(_) => break,
                 }
             }
         }

@@ -68,7 +68,12 @@ async fn answer(
     match request.action {
         Action::Pause | Action::Continue => return change_pause(node, request).await,
         Action::Read | Action::Verify | Action::Survey | Action::Guard => {}
-        Action::Watch | Action::DrainFaulty => return Err("a reboot has no release".to_owned()),
+        Action::Watch
+        | Action::DrainFaulty
+        | Action::Observe(_)
+        | Action::SetRelease(_)
+        | Action::DrainIfReplaced
+        | Action::Fail(_) => return Err("a reboot has no release".to_owned()),
         Action::Drain => {
             refuse_if_ephemeral(node).await?;
             drain.set(Some(request.run)).await?;

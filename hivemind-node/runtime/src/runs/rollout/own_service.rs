@@ -4,27 +4,34 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hivemind_core::view::View;
 use hivemind_records::TurnChange;
 use hivemind_sections::ServiceSelector;
-use hivemind_sections::catalog::{Change, ChangeRequest, RolloutStage, Target};
+use hivemind_sections::catalog::{Change, InstalledRelease, RolloutStage, Target};
 use hivemind_types::Standing;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 
 use super::connections::count_connections;
+use super::instance_watch::InstanceWatch;
 use super::instances::{Selection, change_services};
 use super::left_drains::{LeftDrains, works};
 use super::link::REPEAT_AFTER;
 use super::other_turns::{change_turn, progress, refuse_if_replaced};
 use super::readers::Readers;
-use super::releases::Releases;
 use crate::NodeHandle;
-use crate::rollout_messages::{Action, RolloutReply, RolloutRequest, ServiceState};
+use crate::rollout_messages::{
+    Action, Observation, RolloutReply, RolloutRequest, ServiceState, WatchRequest,
+};
 
 /// The number of surveys that go on at once.
 const MAX_SURVEYS: usize = 32;
 /// A turn that waits for its clients sends its next request within this time.
 const NEXT_GUARD: Duration = Duration::from_secs(3);
+
+/// After its start, the daemon waits this long for the data of the cluster.
+const START_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Returns when the requests end.
 pub(in crate::runs) async fn answer_rollouts(
@@ -32,19 +39,22 @@ pub(in crate::runs) async fn answer_rollouts(
     requests: mpsc::Receiver<RolloutRequest>,
     replies: mpsc::Sender<RolloutReply>,
 ) {
+    // A daemon that has just started must not take its missing data for a change of the cluster.
+    let is_complete = |view: &View| view.member(view.node).is_some() && !view.condition.incomplete;
+    let _ = timeout(START_TIMEOUT, node.wait_for_view(is_complete)).await;
     let readers = Readers::new(node.clone());
     let drains = Arc::new(LeftDrains::new(node.clone(), readers.clone()));
-    let releases = Arc::new(Releases::new(node.clone(), Arc::clone(&drains)));
+    let watch = Arc::new(InstanceWatch::new(node.clone()));
     let responder = Responder {
         node: node.clone(),
         readers,
         drains: Arc::clone(&drains),
-        releases: Arc::clone(&releases),
+        watch: Arc::clone(&watch),
     };
     tokio::select! {
         () = Box::pin(responder.run(requests, replies)) => {}
         () = drains.run() => {}
-        () = Box::pin(releases.run()) => {}
+        () = Box::pin(watch.run()) => {}
     }
 }
 
@@ -53,7 +63,7 @@ struct Responder {
     node: NodeHandle,
     readers: Readers,
     drains: Arc<LeftDrains>,
-    releases: Arc<Releases>,
+    watch: Arc<InstanceWatch>,
 }
 
 impl Responder {
@@ -70,7 +80,10 @@ impl Responder {
                 request = requests.recv(), if surveys.len() < MAX_SURVEYS => request,
             };
             let Some(request) = request else { return };
-            let is_survey = matches!(request.action, Action::Survey | Action::Guard);
+            let is_survey = matches!(
+                request.action,
+                Action::Survey | Action::Guard | Action::Observe(_)
+            );
             let respond = self.clone().respond(request, replies.clone());
             if is_survey {
                 // Not supervised: the executor retries a request without a reply.
@@ -97,28 +110,36 @@ impl Responder {
             service,
             others: &request.scope.others,
         };
-        let read = ChangeRequest::default();
-        match request.action {
+        match &request.action {
             Action::Survey | Action::Guard => return self.survey(step, request).await,
+            Action::Observe(watch) => return Ok(self.observe(request, watch).await),
             Action::Resume => return self.resume(step, request).await,
             Action::Pause | Action::Continue => return change_pause(node, request).await,
-            Action::DrainFaulty => {
+            Action::Fail(reason) => {
+                let reason = reason.clone();
+                let is_first = change_turn(node, run, TurnChange::Fail { reason }).await;
+                let mut state = ServiceState::default();
+                state.details.is_accepted = is_first.ok_or("the voters do not respond")?;
+                return Ok(state);
+            }
+            Action::DrainIfReplaced => {
                 return Ok(ServiceState {
-                    has_rollout_drain: self.releases.drain_faulty(service, run).await?,
+                    has_rollout_drain: self.drains.try_leave(step, run, Standing::Serving).await?,
                     ..ServiceState::default()
                 });
             }
-            Action::Read | Action::Verify => {}
-            Action::Watch => self.releases.keep_close(service, run),
+            Action::Read | Action::Verify | Action::Watch | Action::DrainFaulty => {}
             Action::Drain => {
                 refuse_if_replaced(node, run, service).await?;
-                self.releases.end_others(service, run);
                 self.drains.leave_to_turn(service, NEXT_GUARD);
                 step.set_stage(RolloutStage::Running(run)).await?;
             }
-            Action::Undrain => {
-                self.releases.end_others(service, run);
-                step.set_stage(RolloutStage::Ended).await?;
+            Action::Undrain => step.set_stage(RolloutStage::Ended).await?,
+            Action::SetRelease(name) => {
+                let name = name.clone();
+                let release = InstalledRelease { name, run };
+                let change = Change::Release(service.clone(), release, step.others.clone());
+                change_services(node, change).await?;
             }
             Action::Recheck => recheck(step).await?,
             Action::Abandon => self.abandon(step, request).await?,
@@ -126,9 +147,24 @@ impl Responder {
                 return Err("only a reboot checks the whole host".to_owned());
             }
         }
-        let mut state = step.state(&step.read_with(read).await?);
-        state.details.fault = self.releases.fault(service, run);
-        Ok(state)
+        Ok(step.state(&step.read().await?))
+    }
+
+    /// The reply has only the observation.
+    async fn observe(&self, request: &RolloutRequest, watch: &WatchRequest) -> ServiceState {
+        let RolloutRequest { run, service, .. } = request;
+        let mut observation = Observation::default();
+        if watch.counts_requests {
+            observation.traffic = Some(self.readers.count_requests(service, *run).await);
+        }
+        observation.fault = self.watch.take_fault(service, *run, watch);
+        if watch.asks_region {
+            observation.progress = progress(&self.node, *run).await;
+        }
+        ServiceState {
+            observation: Some(observation),
+            ..ServiceState::default()
+        }
     }
 
     async fn survey(
@@ -145,7 +181,7 @@ impl Responder {
             count_connections(&services.entries)
         );
         state.connections = connections;
-        // This is the last step before the command, so the region and the release come last.
+        // This is the last step before the command, so the region comes last.
         if request.action == Action::Guard {
             let (replacement, progress) = tokio::join!(
                 refuse_if_replaced(&self.node, run, step.service),
@@ -154,7 +190,6 @@ impl Responder {
             replacement?;
             state.details.progress = progress;
         }
-        state.details.fault = self.releases.fault(step.service, run);
         self.drains.leave_to_turn(step.service, NEXT_GUARD);
         Ok(state)
     }
@@ -175,8 +210,6 @@ impl Responder {
                 ..step
             };
             changed.set_stage(RolloutStage::Ended).await?;
-            self.releases
-                .begin(step.service, run, request.scope.pending.clone());
         }
         let mut state = step.state(&step.read().await?);
         state.has_rollout_drain = is_held;

@@ -6,28 +6,37 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use hivemind_api::model::{ListedInstance, Listeners, MemberState, ServiceStatus, Services};
+use hivemind_api::model::{
+    InstanceRequests, ListedInstance, Listeners, MemberState, ServiceRequests, ServiceStatus,
+    Services,
+};
 use hivemind_base::net::http::{Connection, HttpSender, Request};
 use hivemind_client::internal::percent_encoded;
 use hivemind_core::ids::NodeId;
 use hivemind_core::view::View;
+use hivemind_core::wire::feature::V0_2_0;
 use hivemind_core::wire::member_info::MemberInfo;
+use hivemind_core::wire::run::RunId;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::HostServices;
 use hivemind_types::Substitutes;
 use parking_lot::Mutex;
+use serde::de::DeserializeOwned;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::instances::Selection;
 use super::link::REPEAT_AFTER;
 use crate::NodeHandle;
-use crate::rollout_messages::{InstanceState, ReaderState, ServiceState};
+use crate::rollout_messages::{InstanceState, ReaderState, Series, ServiceState};
 
 /// The number of readers that are asked. Each host of a fleet may be a DNS server.
 const MAX_READERS: usize = 8;
 /// The survey must end before the executor retries its request.
 const ANSWER_TIMEOUT: Duration = REPEAT_AFTER.saturating_sub(Duration::from_secs(2));
+/// A proxy that takes longer would delay each step of a turn.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(1);
+const LISTENERS_PATH: &str = "/api/v1/listeners";
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const PAGE_LENGTH: usize = 16;
 const MAX_PAGE_BYTES: usize = 8 << 20;
@@ -107,7 +116,7 @@ impl Readers {
 
     async fn collect(&self, query: Query, state: &mut ServiceState) {
         let Some(view) = self.node.view() else { return };
-        let mut readers = choose_readers(&view);
+        let mut readers = choose_readers(&view, |_| true);
         // The link of a ship may be metered.
         let is_aboard = view.cluster_state.is_aboard(view.node);
         if is_aboard && matches!(&query, Query::Service(query) if !query.is_full_survey) {
@@ -115,7 +124,7 @@ impl Readers {
         }
         self.idle
             .lock()
-            .retain(|node, _| readers.iter().any(|reader| reader.node == *node));
+            .retain(|node, _| view.member(*node).is_some());
         let query = Arc::new(query);
         let mut answers = JoinSet::new();
         for reader in readers {
@@ -151,39 +160,104 @@ impl Readers {
 
     async fn ask(self, reader: MemberInfo, query: Arc<Query>) -> io::Result<ReaderState> {
         let idle = self.idle.lock().remove(&reader.node);
-        if let Some(connection) = idle
-            && let Ok(state) = self.ask_over(connection, &reader, &query).await
+        if let Some(mut connection) = idle
+            && let Ok(state) = query.read(&mut connection, &reader).await
         {
+            self.keep(&reader, connection);
             return Ok(state);
         }
+        let mut connection = self.connect(&reader).await?;
+        let state = query.read(&mut connection, &reader).await?;
+        self.keep(&reader, connection);
+        Ok(state)
+    }
+
+    /// The requests of a service in the last two minutes, at the proxies that respond. `run` is the
+    /// rollout that asks.
+    pub(super) async fn count_requests(&self, service: &str, run: RunId) -> Vec<Series> {
+        let Some(view) = self.node.view() else {
+            return Vec::new();
+        };
+        let counts_requests = |member: &MemberInfo| {
+            member.performs("nginx") && member.features.iter().any(|name| name.as_str() == V0_2_0)
+        };
+        let path = format!(
+            "/api/v1/proxy/requests?service={}&seconds=120&step=1&on_host={}",
+            percent_encoded(service),
+            self.node.status().machine.name
+        );
+        let mut answers = JoinSet::new();
+        for proxy in choose_readers(&view, counts_requests) {
+            if view.has_failed(proxy.node) {
+                continue;
+            }
+            let answer = Box::pin(self.clone().get_requests(proxy.clone(), path.clone()));
+            // Not supervised: the requests of a proxy without a response do not count.
+            answers.spawn(timeout(COUNT_TIMEOUT, answer));
+        }
+        let run = Some(run.to_string());
+        let series = |instance: InstanceRequests| Series {
+            id: Some(instance.id).filter(|id| !id.is_empty()),
+            is_changed: instance.release_run == run,
+            is_served: instance.served,
+            seconds: instance
+                .steps
+                .iter()
+                .map(|step| (step.age_s, step.count()))
+                .collect(),
+        };
+        let responses = answers.join_all().await.into_iter().flatten().flatten();
+        responses
+            .flat_map(|counts| counts.instances)
+            .map(series)
+            .collect()
+    }
+
+    async fn get_requests(self, proxy: MemberInfo, path: String) -> io::Result<ServiceRequests> {
+        let idle = self.idle.lock().remove(&proxy.node);
+        if let Some(mut connection) = idle
+            && let Ok(counts) = get(&mut connection, &path).await
+        {
+            self.keep(&proxy, connection);
+            return Ok(counts);
+        }
+        let mut connection = self.connect(&proxy).await?;
+        let counts = get(&mut connection, &path).await?;
+        self.keep(&proxy, connection);
+        Ok(counts)
+    }
+
+    async fn connect(&self, reader: &MemberInfo) -> io::Result<Connection> {
         // A failed attempt logs its own cause.
-        let tunnel = self.node.open_single_tunnel(&reader).await;
+        let tunnel = self.node.open_single_tunnel(reader).await;
         let tunnel = tunnel.ok_or(io::ErrorKind::NotConnected)?;
         let sender = HttpSender::default();
         let connection = sender.open_over(Box::new(tunnel.stream)).await;
-        self.ask_over(connection.map_err(io::Error::other)?, &reader, &query)
-            .await
+        connection.map_err(io::Error::other)
     }
 
-    async fn ask_over(
-        &self,
-        mut connection: Connection,
-        reader: &MemberInfo,
-        query: &Query,
-    ) -> io::Result<ReaderState> {
-        let state = match query {
-            Query::Service(query) => read_state(&mut connection, reader, query).await?,
-            Query::Host(query) => read_host(&mut connection, reader, query).await?,
-        };
+    fn keep(&self, reader: &MemberInfo, mut connection: Connection) {
         connection.close_if_idle(IDLE_TIME, ());
         self.idle.lock().insert(reader.node, connection);
-        Ok(state)
     }
 }
 
 enum Query {
     Service(ServiceQuery),
     Host(HostQuery),
+}
+
+impl Query {
+    async fn read(
+        &self,
+        connection: &mut Connection,
+        reader: &MemberInfo,
+    ) -> io::Result<ReaderState> {
+        match self {
+            Query::Service(query) => read_state(connection, reader, query).await,
+            Query::Host(query) => read_host(connection, reader, query).await,
+        }
+    }
 }
 
 /// This host, during a reboot.
@@ -210,7 +284,7 @@ struct ServiceQuery {
 
 /// Reachable readers come first, and among them those of the own site. Then proxies do, because
 /// only each of them knows what its nginx uses.
-fn choose_readers(view: &View) -> Vec<&MemberInfo> {
+fn choose_readers(view: &View, is_wanted: fn(&MemberInfo) -> bool) -> Vec<&MemberInfo> {
     let reads_services = |member: &&MemberInfo| {
         member
             .roles
@@ -222,6 +296,7 @@ fn choose_readers(view: &View) -> Vec<&MemberInfo> {
         .known_members()
         .filter(reads_services)
         .filter(is_in_reach)
+        .filter(|member| is_wanted(member))
         .collect();
     readers.sort_by_cached_key(|member| {
         (
@@ -293,7 +368,7 @@ async fn read_state(
         .first()
         .map(|tag| format!("{service} with the tag {tag}"));
     if reaches_host && *is_full_survey {
-        let listeners = read_listeners(connection).await?;
+        let listeners: Listeners = get(connection, LISTENERS_PATH).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
         state.outdated_proxy = listeners
             .outdated_proxies
@@ -348,7 +423,7 @@ async fn read_host(
             }
         }
     } else if !instances.is_empty() {
-        let listeners = read_listeners(connection).await?;
+        let listeners: Listeners = get(connection, LISTENERS_PATH).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
         state.outdated_proxy = listeners
             .outdated_proxies
@@ -408,8 +483,8 @@ fn has_address(listed: &ListedInstance, reader: &MemberInfo) -> bool {
     !listed.addresses.is_empty() || is_in_dns || listed.port == 0
 }
 
-async fn read_listeners(connection: &mut Connection) -> io::Result<Listeners> {
-    let request = Request::get("/api/v1/listeners")
+async fn get<T: DeserializeOwned>(connection: &mut Connection, path: &str) -> io::Result<T> {
+    let request = Request::get(path)
         .body(String::new())
         .map_err(io::Error::other)?;
     let body = connection.fetch(request, MAX_PAGE_BYTES).await?;

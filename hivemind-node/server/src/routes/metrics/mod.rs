@@ -3,6 +3,7 @@
 
 mod cluster;
 mod comparisons;
+mod instances;
 mod queues;
 mod regions;
 mod sites;
@@ -120,6 +121,8 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     regions::write_copies(&mut text, &app.handle.table_copies());
     web_hooks(&mut text, &app.web_hooks);
     http(&mut text, app);
+    instances::write_requests(&mut text, app);
+    instances::write_releases(&mut text, app).await;
     expiries(&mut text, app).await;
     for Metric { name, help, value } in app
         .handle

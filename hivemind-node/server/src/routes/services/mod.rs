@@ -8,6 +8,7 @@ pub(crate) mod http_routes;
 pub(crate) mod listeners;
 mod own_drains;
 pub(crate) mod prometheus_targets;
+pub(crate) mod requests;
 pub(crate) mod route_list;
 
 use std::collections::BTreeMap;

@@ -316,8 +316,29 @@ fn of_instance(
     new: Option<&ListedInstance>,
 ) -> Option<TimelineEntry> {
     let instance = new.or(old)?;
+    let count = |listed: Option<&ListedInstance>| listed.and_then(|own| own.crashes).unwrap_or(0);
+    let crashes = match count(new).saturating_sub(count(old)) {
+        0 => None,
+        1 => Some("has crashed or restarted".to_owned()),
+        count => Some(format!("has crashed or restarted {count} times")),
+    };
+    let release = match (old, &instance.release) {
+        (Some(old), Some(name)) if old.release != instance.release => {
+            Some(format!("has the release {name}"))
+        }
+        _ => None,
+    };
     let (kind, failure, change) = match (old, new.map(|new| new.status)) {
         (_, None) => ("health", false, "is gone"),
+        // A check that begins to fail says more.
+        (Some(old), Some(status))
+            if crashes.is_some() && (status != ServiceStatus::Failing || status == old.status) =>
+        {
+            ("health", true, crashes.as_deref()?)
+        }
+        (Some(old), Some(status)) if old.status == status && release.is_some() => {
+            ("run", false, release.as_deref()?)
+        }
         (Some(old), Some(status)) if old.status == status => {
             let is_same = (&old.addresses, &old.tags, old.weight)
                 == (&instance.addresses, &instance.tags, instance.weight);

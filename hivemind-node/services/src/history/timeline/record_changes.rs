@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use hivemind_api::command_text::command_text;
 use hivemind_api::key_escape::unescape;
 use hivemind_api::model::{Timeline, TimelineEntry};
 use hivemind_api::registry::TABLE as REGISTRY;
@@ -17,7 +18,6 @@ use hivemind_core::regions::{
 };
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::region::RegionName;
-use hivemind_core::wire::run::SHELL_COMMAND;
 use hivemind_runtime::NodeHandle;
 use serde::Deserialize;
 use tokio::time::{sleep, timeout};
@@ -291,6 +291,7 @@ fn moment_of(id: &str, region: &str) -> Moment {
 struct RunRecord {
     run: String,
     arguments: Vec<String>,
+    release: Option<String>,
     /// Only if a target has ended.
     state: Option<String>,
     exit_status: Option<i32>,
@@ -322,6 +323,7 @@ fn describe_run(record: &Record) -> TimelineEntry {
     let RunRecord {
         run,
         arguments,
+        release,
         state,
         exit_status,
     } = serde_json::from_slice(&record.body).unwrap_or_default();
@@ -334,14 +336,13 @@ fn describe_run(record: &Record) -> TimelineEntry {
             .unwrap_or_default()
     };
     let text = match (&state, exit_status) {
-        (None, _) if part(1) == SHELL_COMMAND => {
-            format!("the run {run} was sent: {}", arguments.join(" "))
+        (None, _) => {
+            let command = command_text(part(1), &arguments);
+            match release {
+                Some(name) => format!("the run {run} was sent, with the release {name}: {command}"),
+                None => format!("the run {run} was sent: {command}"),
+            }
         }
-        (None, _) => format!(
-            "the run {run} was sent: {} {}",
-            part(1),
-            arguments.join(" ")
-        ),
         (Some(_), Some(status)) => {
             format!("the run {run} ended on {} with status {status}", part(0))
         }
