@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Scrape the voters, with one job for each cluster.
+# Alert rules for Prometheus. Scrape the voters and the proxies, with one job for each cluster.
 # All voters export the same figures of the cluster, so the rules combine them by job.
 groups:
   - name: hivemind
@@ -25,6 +25,14 @@ groups:
               and on (job, instance) hivemind:informed_voter
             ),
             "group", "control plane", "id", "host/.+"), "group", "$1", "id", "region/([^/]+)/.+"))
+
+      # The share of errors of each instance whose requests fail. Each proxy counts its own requests, so they are summed.
+      # With little traffic, a few errors are a large share, so it needs 10 of them.
+      - record: hivemind:failing_requests
+        expr: |
+          (sum by (job, service, host, service_instance) (increase(hivemind_instance_errors_total[5m])) >= 10)
+          / sum by (job, service, host, service_instance) (increase(hivemind_instance_requests_total[5m]))
+          > 0.05
 
       - alert: HivemindNoVoterScraped
         # Fires if Prometheus reaches no voter.
@@ -128,12 +136,13 @@ groups:
             {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind problems` says what to do.'
 
-      # Failing checks have an alert of their own.
+      # Failing checks have an alert of their own. So do failing requests, if the proxies are scraped.
       - alert: HivemindProblem
         # Fires if there is another problem with the severity `warning`.
         expr: |
           hivemind:problem{severity="warning", id!~"site/.+/cut-off"}
           unless on (job, id) label_replace(hivemind_service_instances{state="failing"} > 0, "id", "service/$1/unhealthy", "service", "(.+)")
+          unless on (job, id) label_replace(hivemind:failing_requests, "id", "service/$1/errors", "service", "(.+)")
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -193,6 +202,15 @@ groups:
             {{- range $i, $one := printf "group by (host) (hivemind_problem_host{job=%q,id=%q})" $labels.job (printf "service/%s/unhealthy" $labels.service) | query | sortByLabel "host" }}
             {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind services` shows the reason for each instance.'
+
+      - alert: HivemindRequestsFailing
+        # Fires if more than 5 % of the requests to an instance fail, and at least 10 in 5 minutes.
+        expr: hivemind:failing_requests
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The instance {{ $labels.service_instance }} on {{ $labels.host }} fails {{ $value | humanizePercentage }} of its requests.'
+          description: '`hivemind services NAME` shows the errors of each instance, and `hivemind releases NAME` what has changed.'
 
       - alert: HivemindDiskLow
         # Fires if a voter of any Raft group has less than 10 % of its disk free.

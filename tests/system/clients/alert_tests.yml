@@ -416,3 +416,72 @@ tests:
             exp_annotations:
               summary: The service db has no healthy instance. Reported by db1.
               description: '`hivemind services` shows the reason for each instance.'
+
+  - name: the errors of an instance are summed over the proxies, and replace the alert for their problem
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x50 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x50 }
+      # Neither proxy sees 10 errors in 5 minutes.
+      - series: 'hivemind_instance_requests_total{job="c", instance="p", service="web", host="web1", service_instance="web:80"}'
+        values: 0+5x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="p", service="web", host="web1", service_instance="web:80"}'
+        values: 0x4 1.5+1.5x19 30x25
+      - series: 'hivemind_instance_requests_total{job="c", instance="q", service="web", host="web1", service_instance="web:80"}'
+        values: 0+5x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="q", service="web", host="web1", service_instance="web:80"}'
+        values: 0x4 1.5+1.5x19 30x25
+      - series: 'hivemind_instance_requests_total{job="c", instance="p", service="web", host="web2", service_instance="web:80"}'
+        values: 0+600x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="p", service="web", host="web2", service_instance="web:80"}'
+        values: 0x50
+      - { series: 'hivemind_problem{job="c", instance="a", id="service/web/errors", severity="warning"}', values: _x6 1x18 stale }
+    promql_expr_test:
+      - { eval_time: 15m, exp_samples: [], expr: *firing }
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - labels: '{alertname="HivemindRequestsFailing", severity="warning", job="c", service="web", host="web1", service_instance="web:80"}'
+            value: 1
+      - { eval_time: 45m, exp_samples: [], expr: *firing }
+    alert_rule_test:
+      - eval_time: 24m
+        alertname: HivemindRequestsFailing
+        exp_alerts:
+          - exp_labels: { job: c, service: web, host: web1, service_instance: 'web:80', severity: warning }
+            exp_annotations:
+              summary: The instance web:80 on web1 fails 30% of its requests.
+              description: '`hivemind services NAME` shows the errors of each instance, and `hivemind releases NAME` what has changed.'
+
+  - name: little traffic, a small share of errors and a short outage cause no alert
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x50 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x50 }
+      - series: 'hivemind_instance_requests_total{job="c", instance="p", service="web", host="quiet", service_instance="web:80"}'
+        values: 0+1x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="p", service="web", host="quiet", service_instance="web:80"}'
+        values: 0+1x50
+      - series: 'hivemind_instance_requests_total{job="c", instance="p", service="web", host="busy", service_instance="web:80"}'
+        values: 0+600x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="p", service="web", host="busy", service_instance="web:80"}'
+        values: 0+12x50
+      - series: 'hivemind_instance_requests_total{job="c", instance="p", service="web", host="outage", service_instance="web:80"}'
+        values: 0+600x50
+      - series: 'hivemind_instance_errors_total{job="c", instance="p", service="web", host="outage", service_instance="web:80"}'
+        values: 0x9 600 1200x39
+    promql_expr_test:
+      - { eval_time: 14m, exp_samples: [], expr: *firing }
+      - { eval_time: 24m, exp_samples: [], expr: *firing }
+
+  - name: failing requests are a problem if the proxies are not scraped
+    interval: 1m
+    input_series:
+      - { series: 'hivemind_is_voter{job="c", instance="a"}', values: 1x50 }
+      - { series: 'hivemind_degraded{job="c", instance="a"}', values: 0x50 }
+      - { series: 'hivemind_problem{job="c", instance="a", id="service/web/errors", severity="warning"}', values: _x5 1x19 stale }
+    promql_expr_test:
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - { labels: '{alertname="HivemindProblem", severity="warning", job="c", id="service/web/errors"}', value: 1 }
