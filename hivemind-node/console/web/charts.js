@@ -1,23 +1,40 @@
 // Small charts.
 
 import { h } from "./dom.js";
-import { clock, count } from "./format.js";
+import { clock, count, duration, precise } from "./format.js";
 
 const SAMPLES = 60;
 
+/** The SVG paths of a line, with a tint below it. @param {number[]} values At least two. @param {number} top */
+function curve(values, top) {
+  const line = values
+    .map((value, place) => `${((place * 100) / (values.length - 1)).toFixed(1)} ${(23 - (value * 20) / top).toFixed(2)}`)
+    .join("L");
+  return [h("path.area", { d: `M0 24L${line}V24z` }), h("path.line", { d: `M${line}` })];
+}
+
+/** @param {string} selector @param {Child} curves */
+const canvas = (selector, curves) => h(selector, { viewBox: "0 0 100 24", preserveAspectRatio: "none", "aria-hidden": "true" }, curves);
+
 /** A line from zero to the highest value, beside a text. @param {number[]} values @param {string} text */
 export function sparkline(values, text) {
-  const [points, top] = [values.length > 1 ? values : [values[0] ?? 0, values[0] ?? 0], Math.max(1, ...values)];
-  const line = points
-    .map((value, place) => `${((place * 100) / (points.length - 1)).toFixed(1)} ${(23 - (value * 20) / top).toFixed(1)}`)
-    .join("L");
-  const chart = h(
-    "svg",
-    { viewBox: "0 0 100 24", preserveAspectRatio: "none", "aria-hidden": "true" },
-    h("path.area", { d: `M0 24L${line}V24z` }),
-    h("path.line", { d: `M${line}` }),
-  );
-  return h("span.spark", {}, chart, h("span", {}, text));
+  const points = values.length > 1 ? values : [values[0] ?? 0, values[0] ?? 0];
+  return h("span.spark", {}, canvas("svg", curve(points, Math.max(1, ...values))), h("span", {}, text));
+}
+
+/** The rates of requests and of their errors until now, on one scale. @param {number[]} requests @param {number[]} errors @param {number} seconds */
+export function requestChart(requests, errors, seconds) {
+  const [top, mostErrors] = [Math.max(...requests), Math.max(...errors)];
+  const legend = [
+    h("span", {}, `Requests: up to ${precise(top)}/s`),
+    h("span.bad", {}, mostErrors > 0 ? `Errors: up to ${precise(mostErrors)}/s` : "Errors: none"),
+  ];
+  const marks = [`${duration(seconds)} ago`, "now"].map((mark) => h("span", {}, mark));
+  return [
+    h("p.legend", {}, legend),
+    h("div.lines", {}, canvas("svg", curve(requests, top || 1)), mostErrors > 0 && canvas("svg.bad", curve(errors, top))),
+    h("div.axis", {}, marks),
+  ];
 }
 
 /** Remembers the last values of things with a name. Each new answer of the API is one sample. */

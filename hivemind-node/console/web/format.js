@@ -13,6 +13,11 @@ export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).
 /** @param {number} amount @param {string} noun */
 export const count = (amount, noun) => `${number(amount)} ${noun}${amount === 1 ? "" : "s"}`;
 
+const twoDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 }).format;
+
+/** Unlike `number`, it never rounds a small amount to zero. @param {number} amount */
+export const precise = (amount) => (amount < 1 ? twoDigits(amount) : number(amount));
+
 /** @param {number} bytes */
 export function size(bytes) {
   const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));

@@ -65,6 +65,23 @@ export function resource(signal, path, ms = 3000) {
   return state;
 }
 
+/**
+ * Like `resource`, for one card: any failure replaces its data, and leaves the rest of the view current.
+ * @template T @param {AbortSignal} signal @param {() => Promise<T>} load
+ */
+export function cardResource(signal, load, ms = 3000) {
+  /** @type {{data?: T, refusal?: string}} */
+  const state = {};
+  void repeat(signal, ms, async () => {
+    try {
+      [state.data, state.refusal] = [await load(), undefined];
+    } catch (error) {
+      [state.data, state.refusal] = [undefined, messageOf(error)];
+    }
+  });
+  return state;
+}
+
 /** @param {AbortSignal} signal @param {(isTurn: boolean) => Promise<void>} use */
 async function withConnection(signal, use) {
   if (!navigator.locks) return use(false);

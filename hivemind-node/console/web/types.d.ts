@@ -177,6 +177,9 @@ interface Instance {
   kept?: boolean;
   worker?: boolean;
   lost_listener?: boolean;
+  crashes?: number;
+  release?: string;
+  release_run?: string;
   checks?: Record<string, { status: string }>;
   site?: string;
   state: string;
@@ -186,6 +189,26 @@ interface Instance {
   served: boolean;
   down_since_ms?: number;
   reason?: string;
+}
+interface RequestCount {
+  requests: number;
+  errors: number;
+  time_ms: number;
+}
+interface RequestStep extends RequestCount {
+  age_s: number;
+}
+interface ServiceRequests {
+  instances: { host: string; id: string; steps: RequestStep[] }[];
+  proxies: string[];
+  silent_proxies: string[];
+}
+interface Release {
+  name: string;
+  run: string;
+  author: string;
+  time_ms: number;
+  result: string;
 }
 interface Entry {
   id: string;
@@ -258,6 +281,7 @@ interface Run {
   active: number;
   cancelled?: string;
   rollout?: string;
+  release?: string;
   reboot?: boolean;
   file?: { name: string; bytes: number };
 }

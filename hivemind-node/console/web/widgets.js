@@ -9,7 +9,7 @@ export const SIGNS = { good: "✓", warn: "!", bad: "✕", off: "–" };
 
 /** @type {[Tone, string][]} */
 const STATES = [
-  ["good", "up passing current done healthy active"],
+  ["good", "up passing current done healthy active succeeded"],
   ["warn", "cut_off restarting warning behind degraded running taken parked"],
   [
     "bad",

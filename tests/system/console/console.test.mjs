@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { writeFileSync } from "node:fs";
-import { get } from "node:http";
+import { mkdirSync, writeFileSync } from "node:fs";
+import { createServer as createHttpServer, get } from "node:http";
 import { createServer } from "node:net";
 import { userInfo } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { library, sendRun, start, views, visit } from "./fixture.mjs";
+import { library, sendRun, start, until, views, visit } from "./fixture.mjs";
 
 const cluster = await start();
 const { tool, send } = cluster;
@@ -17,12 +17,33 @@ after(cluster.stop);
 const button = (place, name) => place.getByRole("button", { name, exact: true });
 const see = (place, text) => place.getByText(text).first().waitFor();
 const row = (page, text) => page.getByRole("row").filter({ hasText: text });
+const region = (page, name) => page.getByRole("region", { name, exact: true });
 const column = (place, name) => place.locator(`td[data-label="${name}"]`).allInnerTexts();
 
 /** Presses a button, and agrees to its question. */
 async function confirm(page, place, name) {
   await button(place, name).click();
   await button(page.getByRole("dialog"), name).click();
+}
+
+/** Checks the current view in light, and in dark on a phone. */
+async function checkAccessibility(page, view) {
+  if (await page.evaluate(() => !window.axe)) await page.evaluate(library("axe-core").source);
+  for (const [colorScheme, width] of [
+    ["light", 1360],
+    ["dark", 390],
+  ]) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 860 });
+    const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false }));
+    const serious = violations.filter(({ impact }) => ["serious", "critical"].includes(impact));
+    assert.deepEqual(
+      serious.map(({ id, nodes }) => [id, nodes[0].html, nodes[0].failureSummary]),
+      [],
+      `${view}, ${colorScheme}`,
+    );
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view} is too wide`);
+  }
 }
 
 /** A test with a tab. Without an address, the tab has the rights of the tool. */
@@ -329,12 +350,97 @@ story("the output of a run arrives, and the run can be cancelled", "#/runs", asy
   await see(row(page, "db1"), "cancelled");
 });
 
-story("a broken rollout and its rollback are shown", "#/runs", async (page) => {
+test("a service shows the requests that a real nginx has sent to each instance", async (t) => {
+  const [good, bad] = await Promise.all(
+    [200, 500].map(async (status) => {
+      const application = createHttpServer((_, response) => setTimeout(() => response.writeHead(status).end(), 20));
+      t.after(() => application.close());
+      await once(application.listen(0, "127.0.0.1"), "listening");
+      return application.address().port;
+    }),
+  );
+  const hostFiles = join(cluster.folder, "hosts.d");
+  mkdirSync(hostFiles);
+  const instances = [good, bad].map((port) => `{ name = "My.Shop", port = ${port}, address = "127.0.0.1" }`);
+  writeFileSync(join(hostFiles, "shop.toml"), `service = [${instances}]\nhttp = [{ names = ["shop.test"], service = "my-shop" }]`);
+  const nginx = await cluster.nginx();
+  const roles = ["--roles", "observer,host,nginx", "--set", `roles.host.folder=${hostFiles}`];
+  const proxy = await cluster.daemon("proxy1", "init", ...roles, ...nginx.options);
+  t.after(proxy.kill);
+  const page = await cluster.open(await proxy.ui());
+  t.after(() => page.context().close());
+  await page.locator("h1").waitFor();
+  await visit(page, "services?name=my.shop");
+  const requests = region(page, "Requests");
+  await see(requests, "No proxy has reported a request");
+
+  const received = { 200: 0, 500: 0 };
+  await until(async () => {
+    const [response] = await once(get(nginx.url, { headers: { host: "shop.test" } }), "response");
+    received[response.resume().statusCode]++;
+    return received[200] >= 6 && received[500] >= 6;
+  });
+  const [ofGood, ofBad] = [good, bad].map((port) => row(requests, `proxy1:${port}`));
+  await see(ofBad, `${received[500]} (100%)`);
+  await see(ofGood, new RegExp(`^${Number((received[200] / 60).toPrecision(2))}/s$`));
+  assert.deepEqual(await column(ofGood, "Errors"), ["0"]);
+  assert.ok(Number.parseFloat((await column(ofGood, "Latency"))[0].replace(",", "")) >= 15);
+  await see(requests, /^Errors: up to/);
+  assert.equal(await requests.locator(".lines .line").count(), 2);
+  await checkAccessibility(page, "requests");
+  assert.deepEqual(cluster.errors, []);
+});
+
+story("requests and releases that are unknown are not shown as zero, and leave the page current", "#/services?name=web", async (page) => {
+  const [requests, releases] = [region(page, "Requests"), region(page, "Releases")];
+  await see(requests, "no host has the role nginx");
+  const steps = [{ age_s: 0, requests: 6000, errors: 1, time_ms: 6000 }];
+  const { host, id } = (await send("GET", "api/v1/services")).services.find(({ name }) => name === "web");
+  for (const [response, text] of [
+    [{ json: { instances: [], proxies: [], silent_proxies: ["eu2"] } }, "no counts from eu2"],
+    [{ json: { instances: [{ host, id, steps }], proxies: ["eu1"], silent_proxies: ["<b>eu2"] } }, "through <b>eu2 are not counted"],
+    [{ json: { instances: [{ host, id, steps }], proxies: ["eu1"], silent_proxies: [] } }, "1 (0.017%)"],
+    [{ status: 503, json: { detail: "it is busy" } }, "it is busy"],
+  ]) {
+    await page.route("**/requests?*", (route) => route.fulfill(response));
+    await see(requests, text);
+  }
+  assert.doesNotMatch(await requests.innerText(), /\d/);
+  await page.route("**/releases/web", (route) => route.abort());
+  await see(releases, "The node does not answer");
+  assert.equal(await page.locator(".stale").count(), 0);
+
+  await page.route(/\/requests\?|\/releases\//, () => {});
+  await page.reload();
+  await Promise.all([requests, releases].map((one) => see(one, "Loading…")));
+  const access = await send("GET", "api/v1/access");
+  await page.route("**/v1/access", (route) => route.fulfill({ json: { ...access, grants: [] } }));
+  await page.reload();
+  await see(releases, "need the grant read global/runs");
+});
+
+story("an instance shows how often it has crashed", "#/logs", async (page) => {
+  const cells = await page.evaluate(async () => {
+    const { instanceTable } = await import("/console/parts/instances.js");
+    return JSON.stringify(instanceTable([{ name: "web", host: "web1", port: 80, tags: [], status: "passing", crashes: 3 }], "host", ""));
+  });
+  assert.match(cells, /crashed 3 times/);
+});
+
+story("a broken rollout and its rollback are shown, with their releases", "#/runs", async (page) => {
   const rollout = "run --rollout web --on web1 --method deploy --drain-time 0 --min-healthy 0".split(" ");
-  await assert.rejects(tool(...rollout, "--healthy-timeout", "1s", "--", "broken"));
-  await tool(...rollout, "--replace", "--", "v2");
+  await assert.rejects(tool(...rollout, "--healthy-timeout", "1s", "--release", "1.9", "--", "broken"));
+  await tool(...rollout, "--replace", "--release", "2.0", "--", "v2");
   await see(row(page, "deploy broken"), "failed");
   await see(row(page, "deploy v2"), "done");
+  await visit(page, "services?name=web");
+  const releases = region(page, "Releases");
+  await see(releases, "current");
+  assert.deepEqual(await column(releases, "Release"), ["2.0", "1.9"]);
+  await see(releases.locator(".bad"), "failed");
+  await see(row(region(page, "Instances"), "web2").locator("[data-label=Release]"), "unknown");
+  await row(region(page, "Instances"), "web1").getByRole("link", { name: "2.0", exact: true }).click();
+  await see(page.locator("dl"), "release 2.0");
 });
 
 /** The file that ends the command of a host. */
@@ -525,26 +631,11 @@ story("a read-only credential changes nothing, is never stored, and ends with it
 
 story("an accessibility checker finds nothing serious, in light, in dark and on a phone", "", async (page) => {
   const run = await sendRun(cluster, "web3", "echo hello; exit 3");
-  await page.evaluate(library("axe-core").source);
   for (const view of views(run)) {
     await visit(page, `${view}${view.includes("?") ? "&" : "?"}rows=10`);
     assert.doesNotMatch(await page.locator("body").innerText(), /\buser \d|\bPOST |region-eu|shellcommand|undefined|NaN|\[object/, view);
     assert.deepEqual(await page.locator("th:not(:has(button), :text-is('Actions'))").allInnerTexts(), [], `${view} must sort`);
-    for (const [colorScheme, width] of [
-      ["light", 1360],
-      ["dark", 390],
-    ]) {
-      await page.emulateMedia({ colorScheme });
-      await page.setViewportSize({ width, height: 860 });
-      const { violations } = await page.evaluate(() => window.axe.run({ resultTypes: ["violations"], preload: false }));
-      const serious = violations.filter(({ impact }) => ["serious", "critical"].includes(impact));
-      assert.deepEqual(
-        serious.map(({ id, nodes }) => [id, nodes[0].html, nodes[0].failureSummary]),
-        [],
-        `${view}, ${colorScheme}`,
-      );
-      assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${view} is too wide`);
-    }
+    await checkAccessibility(page, view);
   }
 });
 

@@ -3,9 +3,10 @@
 import { execFile, spawn } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { tmpdir } from "node:os";
+import { createServer } from "node:net";
+import { tmpdir, userInfo } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
@@ -25,7 +26,7 @@ function printed(child, pattern) {
 }
 
 /** Polls a condition. An error counts as false. */
-async function until(condition) {
+export async function until(condition) {
   const limit = AbortSignal.timeout(TIMEOUT_MS);
   while (!(await condition().catch(() => false))) await sleep(100, undefined, { signal: limit });
 }
@@ -35,6 +36,14 @@ async function freeUdpAddress() {
   await once(socket, "listening");
   const { port } = socket.address();
   await once(socket.close(), "close");
+  return `127.0.0.1:${port}`;
+}
+
+async function freeTcpAddress() {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
   return `127.0.0.1:${port}`;
 }
 
@@ -80,6 +89,34 @@ export async function start() {
       const child = run(daemonPath, ...config);
       await until(async () => JSON.parse(await tool("--json", "status")).phase === "member");
       return { tool, ui: () => this.ui(...config), kill: () => child.kill("SIGKILL") };
+    },
+    /** Starts an nginx on loopback. Gives its URL, and the options with which a daemon configures it. */
+    async nginx() {
+      const prefix = mkdtempSync(join(folder, "nginx-"));
+      const [mainFile, pidFile] = [join(prefix, "nginx.conf"), join(prefix, "nginx.pid")];
+      const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${join(prefix, kind)};`);
+      mkdirSync(join(prefix, "conf.d"));
+      // The workers must reach the daemon's socket in this private directory.
+      const lines = [
+        `user ${userInfo().username};`,
+        "daemon off;",
+        `pid ${pidFile};`,
+        `error_log ${join(prefix, "error.log")};`,
+        "events {}",
+      ];
+      writeFileSync(mainFile, [...lines, "http {", "access_log off;", ...paths, "include conf.d/*.conf;", "}"].join("\n"));
+      run("/usr/sbin/nginx", "-p", prefix, "-c", mainFile);
+      await until(async () => existsSync(pidFile));
+      const settings = {
+        direct: true,
+        listen: await freeTcpAddress(),
+        listen_tls: await freeTcpAddress(),
+        main_file: mainFile,
+        config: join(prefix, "conf.d/hivemind.conf"),
+        ...Object.fromEntries(["certificates", "includes", "webroot"].map((name) => [name, join(prefix, name)])),
+      };
+      const options = Object.entries(settings).flatMap(([name, value]) => ["--set", `roles.nginx.${name}=${value}`]);
+      return { url: `http://${settings.listen}/`, options };
     },
     /** Writes without a credential. */
     async send(method, path, content) {

@@ -1,16 +1,25 @@
-// All services, and one with its instances and history.
+// All services, and one with its instances, requests, releases and history.
 
+import { get, v1 } from "../api.js";
+import { requestChart, sparkline } from "../charts.js";
 import { h } from "../dom.js";
-import { count, matches } from "../format.js";
+import { count, duration, matches, number, precise } from "../format.js";
+import { cardResource } from "../live.js";
 import { dnsZones, followDescriptions } from "../parts/descriptions.js";
 import { historyCard } from "../parts/entries.js";
-import { NO_SERVICES, healthOf, instanceTable, liveInstances } from "../parts/instances.js";
+import { NO_SERVICES, healthOf, instanceTable, keyOf, liveInstances, releaseOf } from "../parts/instances.js";
 import { followRoutes, routeLink, servedBadge } from "../parts/route-list.js";
+import { releasesCard } from "../parts/run-list.js";
 import { dnsNames, healthyShare, serviceOf, serviceTable, servicesOf } from "../parts/service-list.js";
 import { href, param } from "../router.js";
-import { advice, badge, card, facts, field, heading, hint, pending } from "../widgets.js";
+import { table } from "../table.js";
+import { advice, badge, card, empty, facts, field, heading, hint, pending } from "../widgets.js";
 
 const LINKED_ROUTES = 8;
+const CHART_SECONDS = 300;
+const STEP_SECONDS = 10;
+/** The figures of an instance cover this time, as in `hivemind services NAME`. */
+const RECENT_SECONDS = 60;
 
 /** @type {Page} */
 export function services(signal) {
@@ -18,6 +27,9 @@ export function services(signal) {
   const list = liveInstances(signal);
   const history = name && historyCard(signal, "History", { service: name });
   const routes = name ? followRoutes(signal, name) : undefined;
+  /** @type {ReturnType<typeof requestsCard> | undefined} */
+  let requests;
+  const releases = name ? releasesCard(signal, name) : undefined;
   followDescriptions(signal);
   return () => {
     const all = [...(list.items?.values() ?? [])];
@@ -34,6 +46,8 @@ export function services(signal) {
       ];
     }
     const own = all.filter((one) => one.name === name || one.written_name === name);
+    // The URL can have the name as it was written, but the counts need the service's DNS label.
+    if (own.some((one) => !one.worker)) requests ??= requestsCard(signal, own[0].name);
     const rows = instanceTable(
       own.filter(isFound),
       "host",
@@ -43,6 +57,8 @@ export function services(signal) {
       heading(name),
       own.length > 0 && summary(serviceOf(own[0].name, own), routes?.data?.routes ?? []),
       card("Instances", [incomplete, list.items ? rows : pending(list)], field("Host or tag", "search")),
+      own.length > 0 && requests?.(own.filter(isFound)),
+      releases?.(),
       history(),
     ];
   };
@@ -63,4 +79,74 @@ function summary(service, routes) {
     }),
   };
   return h("section.card", {}, facts(entries));
+}
+
+/** A card with the requests to a whole service, and to the given instances of it. @param {AbortSignal} signal @param {string} service */
+function requestsCard(signal, service) {
+  const path = v1(["requests"], { service, seconds: CHART_SECONDS, step: STEP_SECONDS });
+  /** @type {{data?: ServiceRequests, refusal?: string}} */
+  const counts = cardResource(signal, () => get(path, signal));
+  return (/** @type {Instance[]} */ instances) => card("Requests", counts.data ? traffic(counts.data, instances) : pending(counts));
+}
+
+/** @param {ServiceRequests} counts @param {Instance[]} instances */
+function traffic(counts, instances) {
+  const silent = counts.silent_proxies.join(", ");
+  if (counts.proxies.length === 0) {
+    return empty(`No proxy counts requests: ${silent ? `there are no counts from ${silent}` : "no host has the role `nginx`"}.`);
+  }
+  const partial = hint(silent && `The requests through ${silent} are not counted.`);
+  const steps = counts.instances.flatMap((one) => one.steps);
+  if (steps.length === 0)
+    return [partial, empty(`No proxy has reported a request to this service in the last ${duration(CHART_SECONDS)}.`)];
+  return [partial, requestChart(rates(steps, "requests"), rates(steps, "errors"), CHART_SECONDS), requestTable(counts, instances)];
+}
+
+/** The amount per second in each step of the chart, the oldest first. @param {RequestStep[]} steps @param {"requests" | "errors"} kind */
+function rates(steps, kind) {
+  const sums = Array.from({ length: CHART_SECONDS / STEP_SECONDS }, () => 0);
+  for (const step of steps) sums[step.age_s / STEP_SECONDS] += step[kind];
+  return sums.map((sum) => sum / STEP_SECONDS).toReversed();
+}
+
+/** @param {RequestStep[]} steps @returns {RequestCount} */
+function recentCount(steps) {
+  const recent = steps.filter(({ age_s }) => age_s < RECENT_SECONDS);
+  const sum = (/** @type {keyof RequestCount} */ kind) => recent.reduce((total, step) => total + step[kind], 0);
+  return { requests: sum("requests"), errors: sum("errors"), time_ms: sum("time_ms") };
+}
+
+/** @param {ServiceRequests} counts @param {Instance[]} instances */
+function requestTable(counts, instances) {
+  const stepsById = new Map(counts.instances.map(({ host, id, steps }) => [`${host}/${id}`, steps]));
+  const counted = instances.filter((one) => !one.worker);
+  const rows = counted.map((instance) => {
+    const steps = stepsById.get(`${instance.host}/${instance.id}`) ?? [];
+    return { instance, steps, ...recentCount(steps) };
+  });
+  return [
+    table(
+      rows,
+      ({ instance }) => keyOf(instance),
+      {
+        Instance: ({ instance }) => `${instance.host}:${instance.port}`,
+        Release: counted.some(({ release }) => release) && { cell: (row) => releaseOf(row.instance), order: (row) => row.instance.release },
+        Requests: {
+          cell: ({ steps, requests }) => sparkline(rates(steps, "requests"), `${precise(requests / RECENT_SECONDS)}/s`),
+          order: ({ requests }) => requests,
+        },
+        Errors: {
+          cell: ({ errors, requests }) =>
+            errors > 0 ? h("span.error", {}, `${number(errors)} (${precise((100 * errors) / requests)}%)`) : requests > 0 && "0",
+          order: ({ errors, requests }) => (requests > 0 ? errors / requests : undefined),
+        },
+        Latency: {
+          cell: ({ time_ms, requests }) => requests > 0 && `${number(time_ms / requests)} ms`,
+          order: ({ time_ms, requests }) => (requests > 0 ? time_ms / requests : undefined),
+        },
+      },
+      "No instance matches.",
+    ),
+    h("footer.note", {}, "The figures cover the last minute, summed over the proxies. The latency is the mean."),
+  ];
 }

@@ -4,7 +4,9 @@ import { has, session } from "../access.js";
 import { post, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { h } from "../dom.js";
+import { count } from "../format.js";
 import { liveList } from "../live.js";
+import { href } from "../router.js";
 import { table } from "../table.js";
 import { advice, badge, chips, link, rankOf, withRunLinks } from "../widgets.js";
 import { drainQuestion } from "./drain-question.js";
@@ -13,7 +15,7 @@ import { drainButton } from "./host-list.js";
 export const NO_SERVICES = "No services yet. On a host, run `hivemind service create web --port 8080`.";
 
 /** @param {Instance} instance */
-const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}`;
+export const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}`;
 
 /** @param {AbortSignal} signal */
 export const liveInstances = (signal) => liveList(signal, v1(["services"], { down: "true" }), "service", keyOf);
@@ -31,6 +33,10 @@ export function healthOf(instance) {
   if (failsBehindDrain(instance)) return "drained, failing";
   return isDrained(instance) ? "drained" : instance.status.replace("unknown", "down");
 }
+
+/** A link to the rollout that has installed it. @param {Instance} instance */
+export const releaseOf = ({ release, release_run }) =>
+  release ? h("a", { href: href("runs", { name: release_run }) }, release) : h("span.note", {}, "unknown");
 
 /** Only the node of a host can drain a single instance. @param {Instance} instance */
 function buttons(instance) {
@@ -57,9 +63,14 @@ export function instanceTable(instances, by, ifEmpty) {
       Service: by === "service" && (({ name }) => link("services", name)),
       Host: by === "host" && (({ host, member_id }) => (member_id ? link("hosts", host) : host)),
       Health: {
-        cell: (one) => [badge(healthOf(one)), one.output && !one.reason?.includes(one.output) && h("p.note", {}, withRunLinks(one.output))],
+        cell: (one) => [
+          badge(healthOf(one)),
+          one.crashes !== undefined && badge("warning", `crashed ${count(one.crashes, "time")}`),
+          one.output && !one.reason?.includes(one.output) && h("p.note", {}, withRunLinks(one.output)),
+        ],
         order: (one) => rankOf(healthOf(one)),
       },
+      Release: instances.some(({ release }) => release) && { cell: releaseOf, order: ({ release }) => release },
       Address: ({ name, port, address, host_name, withheld_addresses, tags, all_tags, meta, id, worker }) => [
         worker ? "None (worker)" : h("span.mono", {}, host_name ? `${host_name}:${port}` : (address ?? `port ${port}`)),
         withheld_addresses && h("span.note", {}, ` at ${withheld_addresses.join(", ")} in its site`),
