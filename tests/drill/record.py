@@ -85,6 +85,8 @@ class Problem:
     member: str
     kind: str
     message: str
+    #: Such as `service/web/errors`. Empty if it is not known.
+    id: str = ""
 
 
 @dataclass(frozen=True)

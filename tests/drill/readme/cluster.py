@@ -22,7 +22,7 @@ from systemd_machine import Machine
 from ..authority import Authority
 from ..company import PROBLEMS_TIMEOUT
 from ..costs import CACHED
-from ..layout import Layout, Service, Site
+from ..layout import Instance, Layout, Service, Site
 from ..office import DNS_PORT, Office
 from ..record import Problem
 from ..span import Span
@@ -201,6 +201,19 @@ class Machines(Reader):
         """The release of each request that the instances on this host have received from clients."""
         return [line for unit in units_of(service) for line in _lines(self.machines[name].root / f"srv/{unit}/served")]
 
+    def requests_to(self, service: Service, release: str) -> int:
+        """How many this release has received, on all hosts."""
+        return sum(self.served(name, service).count(release) for name in service.hosts)
+
+    def instances_with(self, service: Service, release: str) -> list[Instance]:
+        """Those on which this release is installed."""
+
+        def installed(instance: Instance) -> str:
+            unit = units_of(service)[instance.port - service.port]
+            return (self.machines[instance.host.name].root / f"srv/{unit}/release").read_text().strip()
+
+        return [instance for instance in self.layout.instances_of(service) if installed(instance) == release]
+
     def certificates_outlast(self, seconds: float) -> bool:
         """Whether those of all proxies are still valid after this time."""
         served = self.authority.served()
@@ -275,7 +288,8 @@ class Machines(Reader):
     def problems(self, site: Site) -> list[Problem]:
         for name in self.running():
             with contextlib.suppress(OSError, AssertionError):
-                return [Problem(found["member"], found["kind"], found["message"]) for found in self._api(name, "problems")["problems"]]
+                problems = self._api(name, "problems")["problems"]
+                return [Problem(found["member"], found["kind"], found["message"], found.get("id", "")) for found in problems]
         raise ConnectionError("no daemon lists the problems")
 
     def _api(self, name: str, route: str) -> Any:

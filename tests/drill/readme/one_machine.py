@@ -8,7 +8,7 @@ from ..record import Loss
 from .application import LOADING, WARM_UP
 from .cluster import Machines
 from .layout import PAIR, SINGLE
-from .rollouts import ServiceEvent, crash_and_roll_back
+from .rollouts import PATIENT_REPLACE, ServiceEvent, crash_and_roll_back
 
 #: The seconds by which the outage of a rollout may exceed that of a plain restart.
 EXTRA_OUTAGE = 1
@@ -47,7 +47,7 @@ class CrashingInstance(PairEvent):
     is_planned = False
 
     def happen(self, cluster: Machines, costs: Costs) -> None:
-        crash_and_roll_back(self, cluster, costs, PAIR, ["--per-instance"])
+        crash_and_roll_back(self, cluster, costs, ["--per-instance"], ["--per-instance", *PATIENT_REPLACE])
 
 
 class SingleEvent(ServiceEvent):

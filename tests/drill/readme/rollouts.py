@@ -14,13 +14,17 @@ from ..record import Loss
 from .cluster import RUN_LIMIT, Machines
 from .layout import APPLICATIONS, BLOG, DATABASE, NAMES, ROUTED, WORKER
 
+#: A rollback for a service with slow POSTs. By default, `--replace` would wait only 2 s for them.
+PATIENT_REPLACE = ["--replace", "--drain-timeout", "30s"]
+
 
 def on(names: Iterable[str]) -> list[str]:
     return [f"--on={name}" for name in names]
 
 
-def crash_and_roll_back(event: BaseEvent[Machines], cluster: Machines, costs: Costs, service: Service, options: list[str]) -> None:
-    """Rolls out a release that passes its health check and crashes at each real request, and then a good one with `--replace`."""
+def crash_and_roll_back(event: "ServiceEvent", cluster: Machines, costs: Costs, options: list[str], rollback_options: list[str]) -> None:
+    """Rolls out a release that passes its health check and crashes at each real request, and then a good one for all hosts."""
+    service = event.service
     instances = cluster.layout.instances_of(service)
     crashing = cluster.new_release("crashing")
     good = cluster.new_release()
@@ -33,11 +37,11 @@ def crash_and_roll_back(event: BaseEvent[Machines], cluster: Machines, costs: Co
         with costs.meanwhile(Loss.REQUESTS, [victim]):
             status = rollout.status()
             reached = cluster.deployed(crashing)
-            rollback = cluster.roll_out(service, good, "--replace", *options)
+            rollback = cluster.roll_out(service, good, *rollback_options)
             until(lambda: first in cluster.deployed(good) or rollback.has_ended(), RUN_LIMIT)
         rollback.status()
     cluster.repair(service)
-    crashes = sum(cluster.served(name, service).count(crashing) for name in service.hosts)
+    crashes = cluster.requests_to(service, crashing)
     # The failed rollout drains two instances, and the first one twice. That one also leaves at each crash.
     costs.reloads_for([*instances, *instances[:2], *[victim] * (1 + crashes)])
     figure = f"the crashing release has reached {len(reached)} of {len(instances)} instances; exit status {status}"
@@ -45,7 +49,8 @@ def crash_and_roll_back(event: BaseEvent[Machines], cluster: Machines, costs: Co
     assert reached == [first], f"the crashing release has reached {reached}"
     output = rollout.expect(1)
     reason = "".join(output.partition("exit status")[1:])
-    assert victim.id in reason and "--replace" in reason, f"the failure does not name {victim.id} and --replace: {output}"
+    advice = f"hivemind rollback {service.name}"
+    assert victim.id in reason and advice in reason, f"the failure does not name {victim.id} and `{advice}`: {output}"
     output = rollback.expect()
     assert cluster.deployed(good)[0] == first, f"the rollback has not begun with {first}: {output}"
 
@@ -100,20 +105,24 @@ class Rollout(ServiceEvent):
 
 
 class RolloutsOverlap(ServiceEvent):
-    """A canary for the last host is sent during a rollout. It must wait, and say so."""
+    """A canary for the last host is sent during a rollout. It must wait, and say so. Then the other hosts get its release too."""
 
     kind = "rollouts-overlap"
 
     def happen(self, cluster: Machines, costs: Costs) -> None:
-        costs.reloads_for([*self.instances, self.instances[-1]])
+        costs.reloads_for(self.instances * 2)
         release = cluster.new_release()
         canary = cluster.new_release()
         first = cluster.roll_out(self.service, release)
         first_id = first.run_id()
         output = cluster.roll_out(self.service, canary, *on(NAMES[-1:])).expect()
         first.expect()
+        on_last_host = cluster.release_on(NAMES[-1], self.service)
+        # Otherwise, they would stay the problem `missed-rollout`.
+        cluster.roll_out(self.service, canary, *on(NAMES[:-1])).expect()
         self.assert_deployed_once(cluster, release)
-        assert cluster.release_on(NAMES[-1], self.service) == canary, "the older rollout has overwritten the newer one"
+        self.assert_deployed_once(cluster, canary)
+        assert on_last_host == canary, "the older rollout has overwritten the newer one"
         assert first_id in output and "--replace" in output, f"the waiting rollout does not name run {first_id} and --replace: {output}"
 
 
@@ -133,13 +142,13 @@ class Rollback(ServiceEvent):
         with costs.meanwhile(Loss.REQUESTS, [instance for instance in self.instances if instance.host.name == first]):
             until(lambda: bad in cluster.served(first, self.service))
             start = time.monotonic()
-            rollback = cluster.roll_out(self.service, good, "--replace")
+            rollback = cluster.roll_out(self.service, good, *PATIENT_REPLACE)
             rollback.run_id()
             until(lambda: first in cluster.deployed(good), RUN_LIMIT)
         seconds = time.monotonic() - start
         output = rollback.expect()
         reached = cluster.deployed(bad)
-        requests = sum(cluster.served(name, self.service).count(bad) for name in NAMES)
+        requests = cluster.requests_to(self.service, bad)
         cluster.figures.append(
             f"{self}: the bad release has reached {len(reached)} of 3 hosts and {requests} requests; {first} was rolled back after {seconds:.0f} s"
         )
@@ -164,7 +173,7 @@ class BrokenRollout(ServiceEvent):
         status = rollout.status()
         reached = cluster.deployed(broken)
         cluster.figures.append(f"{self}: the broken release has reached {len(reached)} of 3 hosts; exit status {status}")
-        cluster.roll_out(self.service, good, "--replace").expect()
+        cluster.roll_out(self.service, good, *PATIENT_REPLACE).expect()
         assert len(reached) == 1, f"the broken release has reached {reached}"
         rollout.expect(1)
         assert cluster.deployed(good)[:1] == reached, "the repair has not begun with the host that was left drained"
@@ -196,7 +205,7 @@ class CrashingRelease(BlogEvent):
         return ["all", *layout.hosts]
 
     def happen(self, cluster: Machines, costs: Costs) -> None:
-        crash_and_roll_back(self, cluster, costs, BLOG, [] if self.subject == "all" else on([self.subject]))
+        crash_and_roll_back(self, cluster, costs, [] if self.subject == "all" else on([self.subject]), ["--replace"])
 
 
 class TwoHostsBroken(BlogEvent):
