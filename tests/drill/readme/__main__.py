@@ -23,8 +23,9 @@ from ..users import summary
 from .application import SLOW
 from .cluster import Machines
 from .hosts import ApplicationKilled, Drain, MissedRollouts, PowerLoss, Reboot, RebootHangs
-from .layout import API, DATABASE, NAMES, ONE_MACHINE, README, SHOP, WEB
+from .layout import API, DATABASE, NAMES, ONE_MACHINE, README, SHOP, SIX_INSTANCES, WEB
 from .one_machine import AllowedOutage, CrashingInstance, FailedDownload, PerInstance
+from .releases import FailingRelease, HangingRelease, LateFailure
 from .rollouts import BrokenRollout, CrashingRelease, Rollback, Rollout, RolloutsOverlap, TwoHostsBroken, WorkerRollout
 from .routes import BlueGreenSwitch
 
@@ -33,17 +34,20 @@ Event = BaseEvent[Machines]
 ROLLOUTS: list[type[Event]] = [Rollout, RolloutsOverlap, Rollback, BrokenRollout, CrashingRelease, TwoHostsBroken, WorkerRollout]
 MACHINE_EVENTS: list[type[Event]] = [ApplicationKilled, MissedRollouts, Drain, Reboot, RebootHangs, PowerLoss, BlueGreenSwitch]
 ONE_MACHINE_EVENTS: list[type[Event]] = [PerInstance, CrashingInstance, AllowedOutage, FailedDownload]
+RELEASES: list[type[Event]] = [FailingRelease, HangingRelease, LateFailure]
+#: The further layouts with their events, by the names of their options.
+VARIANTS = {"one-machine": (ONE_MACHINE, ONE_MACHINE_EVENTS), "six-instances": (SIX_INSTANCES, RELEASES)}
 
 
-def draw(layout: Layout, seed: int) -> list[list[Event]]:
+def draw(layout: Layout, kinds: list[type[Event]], seed: int) -> list[list[Event]]:
     """Each kind of event happens once, and each application gets a rollout. The seed chooses the order and the subjects."""
     generator = random.Random(seed)
 
     def event(kind: type[Event], subject: str = "") -> Event:
         return kind(layout, subject or generator.choice(kind.subjects(layout)), generator.choice(kind.durations))
 
-    if layout is ONE_MACHINE:
-        return [[event(kind)] for kind in generator.sample(ONE_MACHINE_EVENTS, len(ONE_MACHINE_EVENTS))]
+    if layout is not README:
+        return [[event(kind)] for kind in generator.sample(kinds, len(kinds))]
 
     first, second = generator.sample([WEB.name, API.name], 2)
     rollouts = [event(Rollback, first), event(RolloutsOverlap, second), event(BrokenRollout, SHOP.name), event(Rollout, DATABASE.name)]
@@ -87,23 +91,26 @@ def main() -> int:
     source = parser.add_mutually_exclusive_group()
     source.add_argument("--seed", type=int, default=fresh_seed(), help="draws the events; default: a fresh one")
     source.add_argument("--rounds", nargs="+", help="such as reboot:all:75 rollback:web:0+rollout:api:0")
-    parser.add_argument("--one-machine", action="store_true", help="the layout with a single machine, which has its own events")
+    variants = parser.add_mutually_exclusive_group()
+    for name, text in (("one-machine", "a single machine"), ("six-instances", "two instances on each machine")):
+        variants.add_argument(f"--{name}", dest="variant", action="store_const", const=name, help=f"{text}, with its own events")
     parser.add_argument("--logs", type=Path, help="the directory for the logs; default: a new one in target/drill-readme")
     options = parser.parse_args()
-    layout, kinds = (ONE_MACHINE, ONE_MACHINE_EVENTS) if options.one_machine else (README, ROLLOUTS + MACHINE_EVENTS)
+    layout, kinds = VARIANTS.get(options.variant, (README, ROLLOUTS + MACHINE_EVENTS))
     try:
-        plan = [parse_round_of(kinds, layout, text) for text in options.rounds or []] or draw(layout, options.seed)
+        plan = [parse_round_of(kinds, layout, text) for text in options.rounds or []] or draw(layout, kinds, options.seed)
     except argparse.ArgumentTypeError as error:
         parser.error(str(error))
-    logs = options.logs or Path(f"target/drill-readme/{options.seed}{'-one-machine' if options.one_machine else ''}")
+    suffix = f"-{options.variant}" if options.variant else ""
+    logs = options.logs or Path(f"target/drill-readme/{options.seed}{suffix}")
     try:
         logs.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         parser.error(f"cannot create {logs}: {error.strerror}; name another directory with --logs")
     rounds = " ".join(map(format_round, plan))
     selection = f"--rounds {rounds}" if options.rounds else f"--seed {options.seed}"
-    if options.one_machine:
-        selection = f"--one-machine {selection}"
+    if options.variant:
+        selection = f"--{options.variant} {selection}"
     command = f"RELEASE_FOLDER={shlex.quote(os.environ['RELEASE_FOLDER'])} {COMMAND} {selection}"
     print(command, f"rounds: {rounds}", sep="\n", flush=True)
 

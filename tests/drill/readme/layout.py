@@ -30,6 +30,10 @@ PAIR = Service("web", 8081, NAMES[:1], WEB.server_name, per_host=2)
 SINGLE = replace(BLOG, hosts=NAMES[:1])
 ONE_MACHINE = Layout([README.hosts[NAMES[0]]], [PAIR, SINGLE])
 
+#: The same on each of the three machines.
+SIX = replace(PAIR, hosts=NAMES)
+SIX_INSTANCES = Layout(list(README.hosts.values()), [SIX])
+
 
 def routed(layout: Layout) -> list[Service]:
     return [service for service in layout.services.values() if service.server_name]

@@ -4,6 +4,7 @@ import contextlib
 import random
 import socket
 import ssl
+import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -13,14 +14,17 @@ from harness import until
 from ..layout import Layout, Service
 from ..office import Office
 from ..record import Outcome
+from ..trial import BETWEEN_REQUESTS
 from ..works import HTTP_TIMEOUT, LOG_TIMEOUT, PAGE, Work, at_first_address, hosts_in, lookup, outcome_of, outcome_of_error, through_dns
 from .application import SLOW
-from .layout import API, DATABASE, ONE_MACHINE, PAIR, PRIMARY, SHOP, WEB, routed
+from .layout import API, DATABASE, ONE_MACHINE, PAIR, PRIMARY, SHOP, SIX_INSTANCES, WEB, routed
 
 #: In seconds.
 CONNECT_TIMEOUT = 1
 #: Each service gets a slow request about every 2 s, so each instance nearly always has some.
 SLOW_USERS = 13
+#: The requests a second to the six instances.
+RATE = 10
 
 
 @dataclass
@@ -46,12 +50,18 @@ class Traffic:
 class Browser:
     def __init__(self, trust: ssl.SSLContext, tried_for: Callable[[str, int], str]) -> None:
         """`tried_for` returns where a proxy has sent the abandoned request from a client port."""
-        self._tls = trust
+        self.tls = trust
         self._tried_for = tried_for
+        #: When each failed request of the steady users has ended, by `time.monotonic`.
+        self._failures: list[float] = []
 
     def works(self, layout: Layout) -> list[Work]:
         gets = Work("requests through nginx", partial(self.through_any_proxy, "GET"), only=routed(layout))
         posts = Work("slow POSTs through nginx", partial(self.through_any_proxy, "POST"), seconds=SLOW, users=SLOW_USERS)
+        if layout is SIX_INSTANCES:
+            # Each user waits for the whole timeout in any case, so a release that hangs does not lower the rate.
+            users = round(RATE * (HTTP_TIMEOUT + BETWEEN_REQUESTS))
+            return [replace(gets, do=self._steady_request, seconds=HTTP_TIMEOUT, users=users), Work("lookups", lookup)]
         if layout is ONE_MACHINE:
             # An address cannot lead a client of DNS to the other instance on the same machine.
             return [gets, replace(posts, only=[PAIR]), Work("lookups", lookup)]
@@ -62,6 +72,16 @@ class Browser:
             Work("slow POSTs through DNS", _post_through_dns, only=[DATABASE], seconds=SLOW, users=SLOW_USERS),
             Work("lookups", lookup),
         ]
+
+    def failures_since(self, start: float) -> list[float]:
+        """When the requests to the six instances have failed. All times are those of `time.monotonic`."""
+        return [end for end in self._failures if end >= start]
+
+    def _steady_request(self, office: Office, service: Service) -> Outcome:
+        outcome = self.through_any_proxy("GET", office, service)
+        if outcome.error:
+            self._failures.append(time.monotonic())
+        return outcome
 
     def through_any_proxy(self, method: str, office: Office, service: Service) -> Outcome:
         for address in random.sample(list(office.host_names), len(office.host_names)):
@@ -76,7 +96,7 @@ class Browser:
             own_port = plain.getsockname()[1]
             plain.settimeout(HTTP_TIMEOUT)
             try:
-                with self._tls.wrap_socket(plain, server_hostname=service.server_name) as connection:
+                with self.tls.wrap_socket(plain, server_hostname=service.server_name) as connection:
                     return replace(_send(connection, method, office, service), proxy=proxy)
             except TimeoutError:
                 tried = ""
