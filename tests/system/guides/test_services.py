@@ -41,11 +41,7 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
             reader.wait(name, "curl --silent --fail http://127.0.0.1:8080/health")
         reader.follow(until="Deploy a new version")
         reader.wait("eu1", "hivemind run --service web --dry-run | xargs", "web1 web2")
-        if "LONG_TESTS" not in os.environ:
-            reader.skip(until="Roll back a failed deploy")
-            reader.follow(until="Roll back during a deploy")
-        else:
-            reader.follow(until="Deploy on one machine")
+        reader.follow(until="Deploy on one machine" if "LONG_TESTS" in os.environ else "Roll back during a deploy")
         reader.skip(until="Deploy with another tool")
         reader.follow(until="Set up a proxy")
         reader.join("proxy1", "eu1")
