@@ -1,4 +1,7 @@
-"""Types the guide to the Django example, while visitors use the shop. It takes minutes, so only `./test long application` runs it."""
+"""Types the guide to the Django example, while visitors use the shop. It takes minutes, so only `./test long application` runs it.
+
+Only the guide's commands change the shop. The test's own commands read, or play the sentences of the page, such as `# It is 03:00.`
+"""
 
 import hmac
 import shlex
@@ -31,6 +34,13 @@ class Migration(migrations.Migration):
 TIMER_LEAD = 20
 
 
+def new_secret() -> str:
+    [command] = [command.line for command in commands_of(PAGE) if "RECEIPT_KEY <<" in command.line]
+    secret = command.partition("\n")[2].removesuffix("END")
+    assert set("$\"'\\\n") <= set(secret.strip())
+    return secret
+
+
 class Shop:
     """The steps of the guide. Each continues from the one before."""
 
@@ -38,13 +48,19 @@ class Shop:
         self.reader = reader
         shutil.copytree("target/django-repository", reader.shared / "apt")
         for name in MACHINES:
-            reader.sh(name, ADD_REPOSITORY)
-        remove_nginx(reader, *MACHINES)
+            self.prepare(name)
         reader.sh("eu1", "git config --global user.name Ann; git config --global user.email ann@example.org")
         ca = PublicCa(reader, proxy="eu1", clients=MACHINES)
         ca.point("example.org", "eu1")
+        ca.point("gifts.example.org", "eu1")
         trusted = reader.machines["eu1"].root / "etc/ssl/certs/ca-certificates.crt"
         self.visitors = Visitors(reader.plug_in("visitors"), trusted, self.addresses("eu1"))
+
+    def prepare(self, name: str) -> None:
+        """Makes a machine like a new one, which has none of the shop's packages."""
+        self.reader.sh(name, ADD_REPOSITORY)
+        self.reader.sh(name, "apt-get -y purge gunicorn")
+        remove_nginx(self.reader, name)
 
     def first_deploy(self) -> None:
         self.reader.follow(until="acme enable")
@@ -72,63 +88,98 @@ class Shop:
         with self.visitors.during("two more machines") as traffic:
             self.reader.follow(until="./deploy")
             self.wait_for_hosts(*MACHINES)
-            self.reader.follow(until="5. Change a secret")
+            self.reader.follow(until="5. Roll back a release that crashes")
         assert traffic.proxies == set(self.addresses(*MACHINES))
         self.assert_all_run(self.commit(), *MACHINES)
-
-    def changed_secret(self) -> None:
-        [command] = [command.line for command in commands_of(PAGE) if "RECEIPT_KEY <<" in command.line]
-        secret = command.partition("\n")[2].removesuffix("END")
-        assert set("$\"'\\\n") <= set(secret.strip())
-        with self.visitors.during("a changed secret"):
-            self.reader.follow(until="6. Roll back a release that crashes")
-        assert self.variable("RECEIPT_KEY", *MACHINES) == [secret] * len(MACHINES) * len(UNITS)
-        self.wait_for_receipts()
-        order, receipt = self.sql("SELECT id, receipt FROM shop_order ORDER BY id DESC LIMIT 1").split("|")
-        assert receipt == hmac.new(secret.encode(), f"{order} lamp".encode(), "sha256").hexdigest()
 
     def crash_and_rollback(self) -> None:
         working = self.commit()
         with self.visitors.during("a release that crashes, and the rollback") as traffic:
-            self.reader.follow(until="./switch")
+            self.reader.follow(until="hivemind rollback")
             find_units = f"grep -l RELEASE={self.commit()} /etc/shop/shop*.env || true"
             reached = [(name, file) for name in MACHINES for file in self.reader.sh(name, find_units).split()]
             assert len(reached) == 1, reached
             assert "No module named 'missing'" in self.reader.sh(reached[0][0], "journalctl -u 'shop@*'")
-            self.reader.follow(until="7. Run a job once a night")
+            self.reader.follow(until="6. Change a secret")
         assert traffic.releases == {working}
         self.assert_all_run(working, *MACHINES)
-        self.reader.sh("eu1", "git revert --no-edit HEAD")
+
+    def changed_secret(self) -> None:
+        """The last commit is still the broken one."""
+        with self.visitors.during("a changed secret") as traffic:
+            self.reader.follow(until="7. Run a job once a night")
+        assert traffic.releases == {self.commit("HEAD~")}
+        self.assert_all_run(self.commit("HEAD~"), *MACHINES)
+        self.assert_all_have_the_secret()
+        self.wait_for_receipts()
+        order, receipt = self.sql("SELECT id, receipt FROM shop_order ORDER BY id DESC LIMIT 1").split("|")
+        assert receipt == hmac.new(new_secret().encode(), f"{order} lamp".encode(), "sha256").hexdigest()
 
     def nightly_job(self) -> None:
         self.reader.events["It is 03:00."] = lambda: self.pass_night("eu2", "eu3", "eu1")
         with self.visitors.during("the nightly job"):
-            self.reader.follow()
-        # The host that ran the job is the one that fails. A request in progress there would fail with it.
-        self.publish("eu1", "eu3")
-        self.reader.machines["eu2"].cut_power()
-        self.reader.wait("eu1", "! grep -F 192.0.2.2: /etc/nginx/conf.d/hivemind.conf")
-        self.reader.wait("eu3", "! grep -F 192.0.2.2: /etc/nginx/conf.d/hivemind.conf")
-        with self.visitors.during("the nightly job without eu2"):
+            self.reader.follow(until="8. Replace a machine")
+
+    def replaced_machine(self) -> None:
+        """The lost host is the one that has run the job."""
+        self.reader.sh("eu2", "cp /etc/shop/credential /run/shared/lost-credential")
+        read_as_lost_machine = "hivemind kv show shop/env/PGHOST --credential-file /run/shared/lost-credential"
+        self.reader.sh("eu1", read_as_lost_machine)
+        self.reader.events["eu2 is lost."] = lambda: self.switch_off("eu2")
+        self.reader.events["A new machine gets the name eu2."] = lambda: self.prepare(self.reader.boot("eu2").name)
+        self.reader.follow(until="member delete")
+        with self.visitors.during("the nightly job without eu2, and its replacement") as traffic:
             self.pass_night("eu3", "eu1")
+            self.reader.follow(until="./deploy")
+            self.wait_for_hosts(*MACHINES)
+            self.reader.follow(until="9. Deploy while a machine is down")
+        assert traffic.releases == {self.commit("HEAD~")}
+        self.assert_all_run(self.commit("HEAD~"), *MACHINES)
+        self.assert_all_have_the_secret()
+        self.reader.sh("eu2", "systemctl is-active shop-nightly.timer")
+        self.reader.sh("eu1", f"! {read_as_lost_machine}")
+        self.reader.wait("eu1", "curl --silent --head --connect-to ::eu2 https://gifts.example.org/", "location: https://www.example.org/")
+        self.publish("eu2")
+        with self.visitors.during("visits through the new proxy"):
+            pass
+        self.reader.wait("eu1", "hivemind voters --can-stop eu3")
 
     def release_without_a_host(self) -> None:
-        """The guide's release has only one machine. Here, hosts could migrate together, and a proxy could lack an asset."""
-        self.reader.sh("eu1", f"echo {shlex.quote(THIRD_MIGRATION)} > shop/migrations/0003_slow.py")
-        self.reader.sh("eu1", "echo 'h1 { color: teal }' >> shop/static/shop/site.css; git add .; git commit -m 'Release again'")
+        """The guide's first migration has only one machine. Here, hosts could migrate together, and a proxy could lack an asset."""
+
+        def commit_fix() -> None:
+            self.reader.sh(
+                "eu1", f"sed -i '/import missing/d' shop/wsgi.py; echo {shlex.quote(THIRD_MIGRATION)} > shop/migrations/0003_slow.py"
+            )
+            self.reader.sh("eu1", "echo 'h1 { color: teal }' >> shop/static/shop/site.css; git add .; git commit -m 'Fix the shop'")
+
+        def switch_on() -> None:
+            self.assert_all_run(self.commit(), "eu1", "eu2")
+            self.reader.machines["eu3"].power_on()
+
+        self.reader.events["eu3 is switched off."] = lambda: self.switch_off("eu3")
+        self.reader.events["You commit a fix."] = commit_fix
+        self.reader.events["eu3 returns."] = switch_on
+        self.reader.follow(until="./deploy")
         with self.visitors.during("a release on two of three machines") as traffic:
-            print(self.reader.sh("eu1", "./deploy"))
-            self.assert_all_run(self.commit(), "eu1", "eu3")
-            self.reader.machines["eu2"].power_on()
+            self.reader.follow()
             until(lambda: self.assert_all_run(self.commit(), *MACHINES), TIMEOUT)
             self.publish(*MACHINES)
         assert len(traffic.style_sheets) == 2
         assert self.sql("SELECT count(*) FROM shop_report WHERE orders = -1") == "1"
 
+    def switch_off(self, name: str) -> None:
+        """Call it without visitors, because a request in progress would fail with the machine."""
+        others = [other for other in MACHINES if other != name]
+        self.publish(*others)
+        self.reader.machines[name].cut_power()
+        for other in others:
+            self.reader.wait(other, f"! grep -F {self.reader.machines[name].network.address}: /etc/nginx/conf.d/hivemind.conf")
+
     def pass_night(self, *names: str) -> None:
         """The machines share one clock, so their timers are set a second apart instead. Asserts that the job runs once."""
         # The real TTL ends after 12 hours.
-        self.reader.sh("eu1", "hivemind kv delete shop/nightly --credential-file /etc/shop/credential || true")
+        self.reader.sh("eu1", "hivemind kv delete shop/nightly --credential-file ~/.shop-credential || true")
         reports = int(self.sql("SELECT count(*) FROM shop_report"))
         show_end = "systemctl show shop-nightly --value --property InactiveEnterTimestampMonotonic"
         last_ends = {name: self.reader.sh(name, show_end) for name in names}
@@ -149,6 +200,9 @@ class Shop:
         self.reader.wait("eu1", count_in_rotation, str(2 * len(names)))
         return True
 
+    def assert_all_have_the_secret(self) -> None:
+        assert self.variable("RECEIPT_KEY", *MACHINES) == [new_secret()] * len(MACHINES) * len(UNITS)
+
     def variable(self, variable: str, *names: str) -> list[str]:
         """The value in the process of each unit."""
         values = []
@@ -159,7 +213,7 @@ class Shop:
         return values
 
     def wait_for_hosts(self, *names: str) -> None:
-        self.reader.wait("eu1", "hivemind run --service shop --dry-run | xargs", " ".join(names))
+        self.reader.wait("eu1", "hivemind run --label shop --dry-run | xargs", " ".join(names))
 
     def wait_for_receipts(self) -> None:
         """Each confirmed order is stored once, and a worker signs it."""
@@ -186,8 +240,9 @@ def test_the_shop_grows_from_one_machine_to_three_without_a_failed_request() -> 
         shop.first_deploy()
         shop.release()
         shop.more_machines()
-        shop.changed_secret()
         shop.crash_and_rollback()
+        shop.changed_secret()
         shop.nightly_job()
+        shop.replaced_machine()
         shop.release_without_a_host()
         shop.wait_for_receipts()
