@@ -150,7 +150,7 @@ impl Demo {
         format!(
             "the host files are in {}\n\n\
              1. Here, roll out a release. Watch it in the web console at http://{console}/#/runs\n  hivemind run --rollout web --method deploy --drain-time 0 -- v2\n\
-             2. Roll out a broken release, which stops at the first host. Then roll back:\n  hivemind run --rollout web --method deploy --drain-time 0 --healthy-timeout 3s -- broken\n  hivemind run --rollout web --method deploy --drain-time 0 --replace -- v2\n\
+             2. Roll out a broken release, which stops at the first host. Then roll back:\n  hivemind run --rollout web --method deploy --drain-time 0 --healthy-timeout 3s -- broken\n  hivemind rollback web --yes\n\
              3. In another terminal, look up the web servers. Make one fail, and look again:\n  {lookup}\n  curl -X POST http://{web1}/fail\n\
              4. Here, crash a host. After a few seconds, see what the cluster knows:\n  kill web2\n  hivemind services\n\
              5. See the orders, and run a command on the hosts:\n  hivemind stream show orders\n  hivemind run --on 'db*' -- date\n",

@@ -6,7 +6,9 @@
 
 use hivemind_records::{Release, ReleaseResult};
 use hivemind_types::wire::host_selector::HostDescription;
-use hivemind_types::{ProblemSubject, Symptom, drained_label, host_list, releases_of};
+use hivemind_types::{
+    MAX_NAMED_HOSTS, ProblemSubject, Symptom, drained_label, host_list, releases_of,
+};
 
 use crate::ids::NodeName;
 use crate::problem::ProblemKind;
@@ -89,15 +91,20 @@ impl StaleHosts {
 
     fn symptom(&self, is_up: &dyn Fn(&NodeName) -> bool) -> Option<Symptom> {
         let up = || self.hosts.iter().filter(|(host, _)| is_up(host));
-        let (first, _) = up().next()?;
+        let names: Vec<&str> = up().map(|(host, _)| host.as_str()).collect();
+        let selection = match names.len() {
+            0 => return None,
+            1..=MAX_NAMED_HOSTS => names.join(","),
+            _ => "'*'".to_owned(),
+        };
         let service = &self.service;
         let Release { name, run, .. } = &self.current;
         let advice = if up().all(|(_, has_expired)| *has_expired) {
             format!("run `hivemind runs retry {run}`")
         } else {
-            format!("deploy it again, or run `hivemind rollback {service} {name} --on {first}`")
+            format!("deploy it again, or run `hivemind rollback {service} {name} --on {selection}`")
         };
-        let hosts = host_list(up().map(|(host, _)| host.as_str()));
+        let hosts = host_list(names.into_iter());
         let message = format!(
             "the service `{service}` lacks its current release {name} on {hosts}; {advice}"
         );

@@ -96,7 +96,7 @@ impl ProxyHandle for Handle {
     }
 
     fn requested_addresses(&self) -> Option<Vec<SocketAddr>> {
-        Some(self.requests.get()?.addresses())
+        self.requests.get()?.addresses()
     }
 
     fn requests_to(&self, address: SocketAddr) -> Option<RequestHistory> {

@@ -28,7 +28,7 @@ use crate::install::program::ProgramError;
 use crate::install::{InstallError, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::render::RenderError;
-use crate::request_socket::{self, RequestCounter, SYSTEMD_SOCKET};
+use crate::request_socket::RequestCounter;
 use crate::role::ProxyState;
 use crate::route_faults::{RouteFaults, of_all_proxies};
 use crate::saved_certificates::SavedCertificates;
@@ -138,8 +138,8 @@ impl Apply<ProxyState> for Proxy {
             ))),
         };
         if self.counts_requests {
-            match target.count_requests() {
-                Ok(counter) => drop(self.handle.requests.set(counter)),
+            match target.count_requests(&node.data_dir.clone().unwrap_or_default()) {
+                Ok(counter) => drop(self.handle.requests.set(Arc::new(counter))),
                 Err(error) => tracing::warn!(%error, "cannot count the requests of nginx"),
             }
         }
@@ -357,26 +357,21 @@ impl Target {
         }
     }
 
-    /// Opens the socket for the reports of nginx, and adds it to the next configuration.
-    fn count_requests(&mut self) -> io::Result<Arc<RequestCounter>> {
-        let (socket, path) = match (request_socket::inherited(), &*self) {
-            (Some(socket), _) => (socket, PathBuf::from(SYSTEMD_SOCKET)),
-            (None, Target::Own(installer)) => {
-                let path = installer.own_request_socket();
-                (request_socket::bind(&path)?, path)
-            }
-            (None, Target::Service(_)) => {
-                return Err(io::Error::other(
-                    "the daemon has started without hivemind-requests.socket",
-                ));
-            }
-        };
-        let counter = RequestCounter::new(socket)?;
+    /// Prepares for the reports of nginx, and adds them to the next configuration.
+    fn count_requests(&mut self, data_dir: &Path) -> io::Result<RequestCounter> {
         match self {
-            Target::Own(installer) => installer.request_socket = Some(path.display().to_string()),
-            Target::Service(client) => client.counts_requests = true,
+            Target::Own(installer) => {
+                let path = installer.own_request_socket();
+                let counter = RequestCounter::with_own_socket(&path)?;
+                installer.request_socket = Some(path.display().to_string());
+                Ok(counter)
+            }
+            Target::Service(client) => {
+                let counter = RequestCounter::with_handover(data_dir)?;
+                client.counts_requests = true;
+                Ok(counter)
+            }
         }
-        Ok(counter)
     }
 
     fn worker_user(&self) -> Option<u32> {

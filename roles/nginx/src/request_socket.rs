@@ -1,25 +1,32 @@
 //! Receives the reports of nginx, one datagram for each request.
 //!
 //! nginx never waits for the socket, but logs an error for each request while it is missing. So in
-//! the packages, systemd holds it. nginx may run as any user, so all users can write to it, and the
+//! the packages, systemd holds it, and the service `hivemind-nginx` hands it over to the daemon. If the
+//! daemon inherited it itself, systemd would warn at each stop that the socket can start it.
+//!
+//! nginx may run as any user, so all users can write to it, and the
 //! daemon checks the sender of each datagram.
 
 use std::fs::{self, Permissions};
-use std::io::{self, IoSliceMut};
+use std::io::{self, IoSlice, IoSliceMut};
 use std::mem::MaybeUninit;
 use std::net::SocketAddr;
-use std::os::unix::fs::PermissionsExt as _;
+use std::os::fd::AsFd as _;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::os::unix::net::UnixDatagram;
 use std::path::Path;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use hivemind_sections::RequestHistory;
 use parking_lot::Mutex;
-use rustix::net::{RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, recvmsg, sockopt};
+use rustix::net::{
+    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
+    SendAncillaryMessage, SendFlags, recv, recvmsg, sendmsg, sockopt,
+};
 use rustix::process::geteuid;
 use tokio::io::Interest;
+use tokio::net::UnixDatagram as AsyncDatagram;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::request_counts::RequestCounts;
@@ -28,6 +35,8 @@ use crate::request_counts::RequestCounts;
 pub(crate) const SYSTEMD_SOCKET: &str = "/run/hivemind-requests.sock";
 /// The name under which systemd passes it.
 const SYSTEMD_NAME: &str = "hivemind-requests.socket";
+/// The socket in the data directory through which the daemon gets it.
+const HANDOVER_FILE: &str = "nginx-handover.sock";
 /// Under load, the reports of this time are read together. A wake-up costs more than a report.
 const BATCH_TIME: Duration = Duration::from_millis(1);
 const MAX_BATCH: usize = 1_024;
@@ -37,65 +46,107 @@ const HEAD_START: Duration = Duration::from_hours(1);
 
 /// Takes the socket that systemd has passed to this process, if there is one.
 pub(crate) fn inherited() -> Option<UnixDatagram> {
-    // The sockets of an application that embeds the role stay its own.
     if std::env::var_os("LISTEN_FDNAMES")? != SYSTEMD_NAME {
         return None;
     }
     listenfd::ListenFd::from_env().take_unix_datagram(0).ok()?
 }
 
+/// Sends the socket to the daemon with this data directory.
+pub(crate) fn hand_over(socket: &UnixDatagram, data_dir: &Path) -> io::Result<()> {
+    let sender = UnixDatagram::unbound()?;
+    sender.connect(data_dir.join(HANDOVER_FILE))?;
+    let sockets = [socket.as_fd()];
+    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+    let mut control = SendAncillaryBuffer::new(&mut space);
+    control.push(SendAncillaryMessage::ScmRights(&sockets));
+    sendmsg(
+        &sender,
+        &[IoSlice::new(b"\n")],
+        &mut control,
+        SendFlags::DONTWAIT,
+    )?;
+    Ok(())
+}
+
 /// Creates a socket, in place of that of an earlier start.
-pub(crate) fn bind(path: &Path) -> io::Result<UnixDatagram> {
-    let is_plain = |text: &str| !text.contains([',', '"', '$', '\\']);
-    if !path.is_absolute() || !path.to_str().is_some_and(is_plain) {
-        return Err(io::Error::other("nginx cannot log to such a path"));
-    }
+fn bind(path: &Path, mode: u32) -> io::Result<UnixDatagram> {
     // If that fails, so does the next step.
     let _ = fs::remove_file(path);
     let socket = UnixDatagram::bind(path)?;
-    fs::set_permissions(path, Permissions::from_mode(0o666))?;
+    fs::set_permissions(path, Permissions::from_mode(mode))?;
     Ok(socket)
+}
+
+fn register(socket: UnixDatagram) -> io::Result<AsyncDatagram> {
+    socket.set_nonblocking(true)?;
+    sockopt::set_socket_passcred(&socket, true)?;
+    AsyncDatagram::from_std(socket)
+}
+
+/// Whether a user may pass the directories above a socket. If not, nginx would log an error for each
+/// request. The user may be in any group.
+pub(crate) fn may_reach(socket: &Path, user: u32) -> bool {
+    let directories = socket.ancestors().skip(1).flat_map(fs::metadata);
+    let mut closed = directories.filter(|directory| directory.mode() & 0o011 == 0);
+    closed.all(|directory| directory.uid() == user)
+}
+
+enum Source {
+    Own(AsyncDatagram),
+    /// The socket of systemd arrives here with each installation, so a restart of its unit is harmless.
+    Handover(AsyncDatagram),
 }
 
 /// The counts, and the task that fills them.
 pub(crate) struct RequestCounter {
-    socket: tokio::net::UnixDatagram,
-    counts: Mutex<RequestCounts>,
+    source: Source,
+    /// `None` until there is a socket.
+    counts: Mutex<Option<RequestCounts>>,
     start: Instant,
     /// The user of nginx's workers. Root until it is known.
     worker_user: AtomicU32,
-    own_user: u32,
 }
 
 impl RequestCounter {
-    pub(crate) fn new(socket: UnixDatagram) -> io::Result<Arc<Self>> {
-        socket.set_nonblocking(true)?;
-        sockopt::set_socket_passcred(&socket, true)?;
-        // These have waited for an unknown time.
-        for _ in 0..MAX_BATCH {
-            if socket.recv(&mut [0]).is_err() {
-                break;
-            }
+    /// Creates the socket for nginx.
+    pub(crate) fn with_own_socket(path: &Path) -> io::Result<Self> {
+        let is_plain = |text: &str| !text.contains([',', '"', '$', '\\']);
+        if !path.is_absolute() || !path.to_str().is_some_and(is_plain) {
+            return Err(io::Error::other("nginx cannot log to such a path"));
         }
-        Ok(Arc::new(RequestCounter {
-            socket: tokio::net::UnixDatagram::from_std(socket)?,
+        Ok(Self::new(Source::Own(register(bind(path, 0o666)?)?)))
+    }
+
+    /// Waits for the socket of systemd.
+    pub(crate) fn with_handover(data_dir: &Path) -> io::Result<Self> {
+        let socket = bind(&data_dir.join(HANDOVER_FILE), 0o600)?;
+        socket.set_nonblocking(true)?;
+        Ok(Self::new(Source::Handover(AsyncDatagram::from_std(
+            socket,
+        )?)))
+    }
+
+    fn new(source: Source) -> Self {
+        RequestCounter {
+            source,
             counts: Mutex::default(),
             start: Instant::now(),
             worker_user: AtomicU32::new(0),
-            own_user: geteuid().as_raw(),
-        }))
+        }
     }
 
     pub(crate) fn set_worker_user(&self, user: u32) {
         self.worker_user.store(user, Ordering::Relaxed);
     }
 
-    pub(crate) fn addresses(&self) -> Vec<SocketAddr> {
-        self.counts.lock().addresses()
+    /// `None` until there is a socket.
+    pub(crate) fn addresses(&self) -> Option<Vec<SocketAddr>> {
+        Some(self.counts.lock().as_ref()?.addresses())
     }
 
     pub(crate) fn history(&self, address: SocketAddr) -> Option<RequestHistory> {
-        self.counts.lock().history(address, self.now_ms())
+        self.counts.lock().as_ref()?.history(address, self.now_ms())
     }
 
     fn now_ms(&self) -> u64 {
@@ -104,22 +155,49 @@ impl RequestCounter {
 
     /// Never returns.
     pub(crate) async fn run(&self) {
+        let handover = match &self.source {
+            Source::Own(socket) => return self.count(socket).await,
+            Source::Handover(handover) => handover,
+        };
+        let mut socket = next_socket(handover).await;
         loop {
-            if let Ok(Err(error)) = timeout(CLEANUP_INTERVAL, self.receive()).await {
+            tokio::select! {
+                () = self.count(&socket) => {}
+                next = next_socket(handover) => socket = next,
+            }
+        }
+    }
+
+    /// Never returns.
+    async fn count(&self, socket: &AsyncDatagram) {
+        self.counts.lock().get_or_insert_with(|| {
+            // These reports have waited for an unknown time.
+            for _ in 0..MAX_BATCH {
+                if recv(socket, &mut [0], RecvFlags::empty()).is_err() {
+                    break;
+                }
+            }
+            RequestCounts::default()
+        });
+        loop {
+            if let Some(counts) = &mut *self.counts.lock() {
+                counts.forget_old(self.now_ms());
+            }
+            if let Ok(Err(error)) = timeout(CLEANUP_INTERVAL, self.receive(socket)).await {
                 tracing::debug!(%error, "cannot receive the reports of nginx");
                 sleep(CLEANUP_INTERVAL).await;
             }
-            self.counts.lock().forget_old(self.now_ms());
         }
     }
 
     /// Returns only after an error.
-    async fn receive(&self) -> io::Result<()> {
+    async fn receive(&self, socket: &AsyncDatagram) -> io::Result<()> {
+        let own_user = geteuid().as_raw();
         let mut last = Instant::now();
         loop {
-            self.socket.readable().await?;
+            socket.readable().await?;
             let now = Instant::now();
-            match self.socket.try_io(Interest::READABLE, || self.read_batch()) {
+            match socket.try_io(Interest::READABLE, || self.read_batch(socket, own_user)) {
                 // More are waiting.
                 Ok(()) => tokio::task::yield_now().await,
                 Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
@@ -130,16 +208,17 @@ impl RequestCounter {
         }
     }
 
-    fn read_batch(&self) -> io::Result<()> {
+    fn read_batch(&self, socket: &AsyncDatagram, own_user: u32) -> io::Result<()> {
         let now_ms = self.now_ms();
-        let trusted = [0, self.own_user, self.worker_user.load(Ordering::Relaxed)];
+        let trusted = [0, own_user, self.worker_user.load(Ordering::Relaxed)];
         let mut counts = self.counts.lock();
+        let counts = counts.get_or_insert_default();
         let mut line = [0; 1_024];
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmCredentials(1))];
         for _ in 0..MAX_BATCH {
             let mut control = RecvAncillaryBuffer::new(&mut space);
             let buffers = &mut [IoSliceMut::new(&mut line)];
-            let length = recvmsg(&self.socket, buffers, &mut control, RecvFlags::empty())?.bytes;
+            let length = recvmsg(socket, buffers, &mut control, RecvFlags::CMSG_CLOEXEC)?.bytes;
             let is_trusted = control.drain().any(|message| {
                 matches!(message, RecvAncillaryMessage::ScmCredentials(sender) if trusted.contains(&sender.uid.as_raw()))
             });
@@ -148,5 +227,30 @@ impl RequestCounter {
             }
         }
         Ok(())
+    }
+}
+
+/// Waits for [`hand_over`].
+async fn next_socket(handover: &AsyncDatagram) -> AsyncDatagram {
+    let receive = || {
+        let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
+        let mut control = RecvAncillaryBuffer::new(&mut space);
+        let mut byte = [0];
+        let buffers = &mut [IoSliceMut::new(&mut byte)];
+        recvmsg(handover, buffers, &mut control, RecvFlags::CMSG_CLOEXEC)?;
+        let socket = control.drain().find_map(|message| match message {
+            RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
+            _ => None,
+        });
+        register(socket.ok_or(io::ErrorKind::InvalidData)?.into())
+    };
+    loop {
+        match handover.async_io(Interest::READABLE, receive).await {
+            Ok(socket) => return socket,
+            Err(error) => {
+                tracing::debug!(%error, "cannot take over the socket for the reports of nginx");
+                sleep(CLEANUP_INTERVAL).await;
+            }
+        }
     }
 }

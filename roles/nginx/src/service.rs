@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep};
 use crate::data::{NearRoutes, ProxyData};
 use crate::install::{InstallError, InstallFiles, Installed, Installer};
 use crate::options::ClientSettings;
-use crate::request_socket::SYSTEMD_SOCKET;
+use crate::request_socket::{self, SYSTEMD_SOCKET};
 use crate::route_faults::RouteFaults;
 use crate::settings::ConfigSettings;
 
@@ -58,7 +58,7 @@ struct Request {
     /// The setting `includes`.
     #[serde(default)]
     includes: Option<PathBuf>,
-    /// Whether the daemon reads [`SYSTEMD_SOCKET`].
+    /// Whether the daemon wants to read [`SYSTEMD_SOCKET`].
     #[serde(default)]
     counts_requests: bool,
 }
@@ -211,6 +211,7 @@ pub async fn serve_requests(
     response_file: &Path,
     files: &InstallFiles,
 ) -> Result<(), InstallError> {
+    let socket = request_socket::inherited();
     let mut last: Option<(u64, Result<(), String>)> = None;
     loop {
         let request = read_request(&data_dir.join(REQUEST_FILE))?;
@@ -227,7 +228,13 @@ pub async fn serve_requests(
                 if let Some(directory) = request.includes {
                     installer.include_files.set_requested_directory(directory);
                 }
-                installer.request_socket = request.counts_requests.then(|| SYSTEMD_SOCKET.into());
+                if request.counts_requests
+                    && let Some(socket) = &socket
+                {
+                    installer.request_socket = Some(SYSTEMD_SOCKET.to_owned());
+                    // The daemon may have stopped. Its next request repeats this.
+                    let _ = request_socket::hand_over(socket, data_dir);
+                }
                 let result = installer
                     .install_with_near_routes(&request.data, &request.near)
                     .await;

@@ -23,9 +23,8 @@ fn wait_for(lite: &mut Lite, command: &str, text: &str) {
 
 /// Types the three printed rollouts.
 fn roll_out_and_back(lite: &mut Lite) {
-    let mut roll_out = |option: &str, status: u8, deployed: usize, in_rotation: &[&str]| {
-        let start =
-            format!("  hivemind run --rollout web --method deploy --drain-time 0 {option} ");
+    let mut roll_out = |words: &str, status: u8, deployed: usize, in_rotation: &[&str]| {
+        let start = format!("  hivemind {words} ");
         // Waiting for a second passing check would only make the test slower.
         let command =
             format!("{start}{}", lite.printed(&start)).replace(" -- ", " --min-healthy 0 -- ");
@@ -36,9 +35,10 @@ fn roll_out_and_back(lite: &mut Lite) {
         resolve_until(lite.dns("dns1"), "web.service.hive A", in_rotation);
     };
     let all = ["127.0.1.1", "127.0.1.2", "127.0.1.3"];
-    roll_out("--", 0, 3, &all);
-    roll_out("--healthy-timeout", 1, 1, &all[1..]);
-    roll_out("--replace", 0, 3, &all);
+    let run = "run --rollout web --method deploy --drain-time 0";
+    roll_out(&format!("{run} --"), 0, 3, &all);
+    roll_out(&format!("{run} --healthy-timeout"), 1, 1, &all[1..]);
+    roll_out("rollback web", 0, 3, &all);
 }
 
 #[test]

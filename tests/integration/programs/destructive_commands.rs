@@ -17,7 +17,7 @@ use crate::damaged_copies::three_voters;
 pub(crate) const READS: &str = "acme, app list, app show, backup verify, ca, ca show, check, completions, config, configs, consul status, consumer list, consumer show, \
     credential list, credential show, doctor, events, explain, features list, grants show, history, hook list, hook show, kv export, \
     kv history, kv list, kv show, kv watch, logs, man, member list, member show, members, problems, queue list, queue show, \
-    region copies, region list, region show, site list, \
+    region copies, region list, region show, releases, site list, \
     routes, runs, runs hosts, runs list, runs logs, runs show, service list, service show, services, session list, session show, srv list, srv show, \
     status, stream list, stream show, timeline, token list, token show, ui, voters, voters list, watch";
 
@@ -28,8 +28,7 @@ const ADDS_OR_CAN_BE_UNDONE: &str = "acme enable, acme retry, app edit, app set,
     consumer retry, queue retry, site set, stream protect, timing, token create";
 
 /// Their effect is the program or the list of steps that the user passes.
-const RUNS_WORK_OF_THE_USER: &str =
-    "kv transaction, once, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
+const RUNS_WORK_OF_THE_USER: &str = "kv transaction, once, rollback, run, run-locked, runs cancel, runs retry, serve-commands, stream watch";
 
 /// What the other commands must leave as it is, and the commands that create it.
 const PRECIOUS: [&str; 7] = [

@@ -56,11 +56,9 @@ fn a_daemon_waits_for_a_valid_token_and_then_joins_by_itself() {
     daemon.wait_for_log(&format!("cannot start yet, and waits: {}", file.display()));
     fs::write(&file, expired).unwrap();
     assert!(daemon.wait_for_log("expired").contains("join-token"));
-    assert!(
-        host.hivemind(&["doctor"])
-            .stdout
-            .contains(&format!("with the token in {}", file.display()))
-    );
+    let doctor = host.hivemind(&["doctor"]).stdout;
+    assert!(doctor.contains(&format!("with the token in {}", file.display())));
+    assert!(!doctor.contains("hivemind init"), "{doctor}");
     fs::write(&file, format!("\u{feff}{}\r\n", voter.create_token(&[]))).unwrap();
     voter.poll(&["members"], |members| is_member(members, "web1"));
     host.poll(&["status"], |_: &Value| true);

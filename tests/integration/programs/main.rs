@@ -59,6 +59,7 @@ mod region_backups;
 mod regions;
 mod registered_services;
 mod registry;
+mod releases;
 mod removed_files;
 mod retries;
 mod roles;

@@ -89,7 +89,9 @@ fn wait_for_output(cluster: &Cluster, id: &str, host: &str, text: &str) {
 fn assert_failed_late(target: &Value, instance: &str) {
     let reason = target["reason"].as_str().unwrap_or_default();
     assert!(
-        target["exit_status"] == 124 && reason.contains(instance) && reason.contains("--replace"),
+        target["exit_status"] == 124
+            && reason.contains(instance)
+            && reason.contains("hivemind rollback web"),
         "{target}"
     );
 }

@@ -1,7 +1,9 @@
 //! The role `nginx` with a real nginx: a request reaches the service that a host file names.
 
+use std::fs::{self, Permissions};
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use hivemind_api::model::{Problems, Services};
@@ -102,7 +104,7 @@ impl Proxy {
     }
 
     fn publish(&self, address: &str, port: u16) {
-        std::fs::write(
+        fs::write(
             self.voter.path("hosts.d/eu1.toml"),
             host_file(address, port),
         )
@@ -213,7 +215,7 @@ fn a_registered_service_gets_requests_until_it_is_deleted() {
         "/srv/web/host1",
         &instance("host1", &format!("http://localhost:{other}/")),
     );
-    std::fs::write(
+    fs::write(
         proxy.voter.path("hosts.d/eu1.toml"),
         "[[http]]\nnames = [\"www.example.org\"]\nservice = \"web\"\n",
     )
@@ -234,7 +236,7 @@ fn reloaded_publishers_take_effect_and_explain_follows_the_proxy() {
     let dns = format!("dns_processor.listen=127.0.0.1:{}", free_port());
     let proxy = Proxy::new(",dns_processor", &[dns]);
     proxy.publish("127.0.0.1", start_backend("127.0.0.1:0", "first"));
-    std::fs::write(
+    fs::write(
         proxy.voter.path("hosts.d/dns.toml"),
         "[[dns]]\nname = 'mail.hive.'\ntype = 'A'\ndata = '192.0.2.1'\n",
     )
@@ -246,7 +248,7 @@ fn reloaded_publishers_take_effect_and_explain_follows_the_proxy() {
         let settings = format!(
             "roles.nginx.publishers = ['example.org {hosts}']\nroles.dns_processor.publishers = ['mail.hive {hosts}']\n"
         );
-        std::fs::write(proxy.voter.path("conf.d/publishers.toml"), settings).unwrap();
+        fs::write(proxy.voter.path("conf.d/publishers.toml"), settings).unwrap();
         proxy.voter.hivemind(&["reload"]).success();
         proxy.voter.poll(
             &["explain", "--offline", "www.example.org"],
@@ -286,5 +288,65 @@ fn the_settings_in_the_manual_are_valid() {
             "{block}: {:?}",
             NodeSettings::parse(&text)
         );
+    }
+}
+
+#[test]
+fn requests_are_counted_and_the_access_log_of_the_operator_stays_as_it_is() {
+    // The directive in the block `http`, that in an include, and the number of lines in each log.
+    let cases = [
+        ("access_log FOLDER/http.log;", "", [3, 0]),
+        ("access_log off;", "", [0, 0]),
+        ("access_log FOLDER/http.log;", "access_log off;", [0, 0]),
+        (
+            "access_log FOLDER/http.log;",
+            "access_log FOLDER/include.log;",
+            [0, 3],
+        ),
+    ];
+    for (in_http, in_include, expected) in cases {
+        let proxy = Proxy::new("", &[]);
+        let folder = proxy.voter.path("nginx");
+        let with_folder = |text: &str| text.replace("FOLDER", &folder.display().to_string());
+        // The workers of nginx are not root.
+        fs::set_permissions(proxy.voter.path(""), Permissions::from_mode(0o755)).unwrap();
+        let nginx = proxy.nginx.as_ref().unwrap();
+        let main_file = &nginx.files().main_file;
+        let text = fs::read_to_string(main_file).unwrap();
+        fs::write(
+            main_file,
+            text.replace("access_log off;", &with_folder(in_http)),
+        )
+        .unwrap();
+        let includes = main_file.with_file_name("includes");
+        fs::create_dir_all(&includes).unwrap();
+        fs::write(
+            includes.join("own.conf"),
+            with_folder(in_include) + "\nexpires 1h;",
+        )
+        .unwrap();
+        let file = host_file("127.0.0.1", start_backend("127.0.0.1:0", "hello"));
+        fs::write(
+            proxy.voter.path("hosts.d/eu1.toml"),
+            file + "include = \"own\"\n",
+        )
+        .unwrap();
+        let _daemon = proxy.voter.start_daemon();
+        proxy.voter.poll(&["routes"], |list: &Value| {
+            list["routes"][0]["proxies"][0]["served"] == true
+        });
+        for _ in 0..3 {
+            assert!(get(proxy.address, "www.example.org").ends_with("hello"));
+        }
+        proxy.voter.poll(&["services", "web"], |list: &Value| {
+            list["requests"]["instances"][0]["steps"][0]["requests"] == 3
+        });
+        let lines = ["http.log", "include.log"].map(|name| {
+            let log = fs::read_to_string(folder.join(name)).unwrap_or_default();
+            log.lines().count()
+        });
+        assert_eq!(lines, expected, "{in_http} {in_include}");
+        let errors = fs::read_to_string(nginx.error_log()).unwrap();
+        assert!(!errors.contains("syslog"), "{errors}");
     }
 }

@@ -26,8 +26,6 @@ eu1$ hivemind join hm1-…    # fails
 eu1$ hivemind init    # fails
 … the daemon still runs …
 eu1$ systemctl stop hivemind; rm -rf /var/lib/hivemind/*
-Warning: Stopping hivemind.service, but it can still be activated by:
-  hivemind-requests.socket
 eu1$ hivemind init
 … created cluster …
 """

@@ -145,6 +145,8 @@ impl Prometheus {
             .unwrap()
             .iter()
             .filter(|panel| panel["type"] != "row")
+            // These need a proxy with requests, which this cluster lacks.
+            .filter(|panel| panel["fieldConfig"]["defaults"]["noValue"].is_null())
         {
             for target in panel["targets"].as_array().unwrap() {
                 self.wait_for_data(

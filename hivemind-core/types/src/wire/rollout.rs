@@ -1,7 +1,8 @@
 //! The options of a run that takes a service or a host out of rotation while its command runs.
 
+use std::fmt::Display;
+
 use super::host_selector::HostDescription;
-use super::run::RunId;
 use crate::ids::NodeName;
 use crate::turn_plan::Standing;
 
@@ -108,7 +109,7 @@ pub trait RolloutExt {
     fn excludes(&self, other: &Rollout) -> bool;
 
     /// The name of the release that the run `id` installs.
-    fn release_name(&self, id: RunId) -> String;
+    fn release_name(&self, id: impl Display) -> String;
 
     /// The time that [`Rollout::watch_ms`] adds to its default, in milliseconds.
     fn extra_watch_ms(&self) -> u64;
@@ -119,7 +120,7 @@ impl RolloutExt for Rollout {
         self.reboots || other.reboots || self.service == other.service
     }
 
-    fn release_name(&self, id: RunId) -> String {
+    fn release_name(&self, id: impl Display) -> String {
         self.release.clone().unwrap_or_else(|| id.to_string())
     }
 

@@ -111,10 +111,8 @@ impl RolloutArgs {
 
 /// Lets a rollout replace the earlier ones. It does not wait for WebSockets, which never end.
 pub(super) fn make_urgent(rollout: &mut Rollout) {
-    if !rollout.replaces {
-        rollout.replaces = true;
-        rollout.drain_timeout_ms = rollout.drain_timeout_ms.min(2_000);
-    }
+    rollout.replaces = true;
+    rollout.drain_timeout_ms = rollout.drain_timeout_ms.min(2_000);
 }
 
 fn parse_release(text: &str) -> Result<String, RunSpecError> {

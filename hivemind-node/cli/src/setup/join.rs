@@ -230,7 +230,9 @@ async fn enroll_host(
         .chain(other_seeds.map(ToString::to_string))
         .collect();
     let addresses = addresses.join(", ");
-    printer.note(&format!("asking {addresses} to admit {name}"));
+    if !addresses.is_empty() {
+        printer.note(&format!("asking {addresses} to admit {name}"));
+    }
     let _progress = printer.progress(format!("waiting for a voter to admit {name}"));
     let mut enrolled = pin!(enroll(data_dir, token, name, &roles, *voter));
     let start = Instant::now();

@@ -1,9 +1,10 @@
 //! Lists the releases of a service.
 
 use axum::response::Response;
-use hivemind_api::model;
+use hivemind_api::model::{self, ApiErrorKind};
 use hivemind_client::internal::requests;
 use hivemind_core::regions::{Release, ReleaseResult};
+use hivemind_core::wire::feature::V0_2_0;
 use hivemind_sections::catalog::names;
 
 use super::records::RegionAccess;
@@ -25,6 +26,12 @@ pub(super) const ROUTES: &[Route] = &[Operation::read_records::<model::Releases>
 
 async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
+    if !view.cluster_state.has_feature(V0_2_0) {
+        let detail = format!(
+            "the list of releases needs the feature {V0_2_0}; see `hivemind features list`"
+        );
+        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+    }
     let service = names::label(request.path_parameter(0));
     let query = requests::Releases { service };
     let releases = RegionAccess::new(request).read(query).await?;

@@ -48,6 +48,7 @@ use crate::options::{ClientSettings, TemplateOptions};
 use crate::protections::Protections;
 use crate::render::{ConfigText, RenderError, load_template, render};
 use crate::request_log::RequestLog;
+use crate::request_socket::may_reach;
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
 
@@ -435,7 +436,11 @@ impl Installer {
                 .unwrap_or_default(),
             self.http_block,
         );
-        if let (Some(socket), Some(nginx)) = (&self.request_socket, &self.nginx) {
+        if let (Some(socket), Some(nginx)) = (&self.request_socket, &self.nginx)
+            && self
+                .worker_user
+                .is_none_or(|user| may_reach(Path::new(socket), user))
+        {
             let own = self.http_block.access_log;
             let log = RequestLog::new(socket, own, &nginx.default_access_log);
             config.options.request_log = Some(log);

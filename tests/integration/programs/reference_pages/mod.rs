@@ -6,6 +6,7 @@ mod cli;
 mod source_comments;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::net::UnixDatagram;
 
 use hivemind_daemon::settings_file::settings_reference;
 use hivemind_test_support::host::{Host, free_port, send};
@@ -100,8 +101,39 @@ fn the_reference_of_metrics_is_up_to_date() {
     .success();
     let _ship_daemon = ship.start_daemon();
 
+    let port = free_port().to_string();
+    let instance = [
+        "service",
+        "create",
+        "shop",
+        "--port",
+        &port,
+        "--address",
+        "127.0.0.1",
+        "--",
+        "/bin/true",
+    ];
+    host.hivemind(&instance).success();
+    host.poll(&["runs", "hosts", "eu1"], |own: &Value| {
+        own["services"][0] == "shop"
+    });
+    let key = host.path("key").display().to_string();
+    let rollout = format!(
+        "run --rollout shop --allow-outage --min-healthy 0 --watch-time 0 --signing-key-file {key} -- true"
+    );
+    host.hivemind(&rollout.split(' ').collect::<Vec<_>>())
+        .success();
+    // What nginx would report.
+    let report = format!("|127.0.0.1:{port}|200|0.001|0.001");
+    let socket = UnixDatagram::unbound().unwrap();
+    socket
+        .send_to(report.as_bytes(), host.path("missing.requests"))
+        .unwrap();
+
     // These appear later, or are left out while the node is busy.
     let late_samples = [
+        "\nhivemind_instance_requests_total{",
+        "\nhivemind_instance_release_info{",
         "\nhivemind_consumer_lag{",
         "\nhivemind_table_copy_bytes{",
         "\nhivemind_region_term{",
@@ -146,7 +178,12 @@ fn host_with_https_and_roles() -> Host {
         certificate.pem() + &key.serialize_pem(),
     )
     .unwrap();
+    let signing_key = host.path("key").display().to_string();
+    let public = host
+        .hivemind(&["signing-key", "--signing-key-file", &signing_key])
+        .success();
     let mut settings = vec![
+        format!("commands.allow=shellcommand={}", public.trim()),
         format!("http.certificate={}", host.path("own.pem").display()),
         format!("dns_processor.listen=127.0.0.1:{}", free_port()),
         "site=oslo".to_owned(),
@@ -156,7 +193,7 @@ fn host_with_https_and_roles() -> Host {
     for name in ["program", "config", "main_file"] {
         settings.push(format!("nginx.{name}={}", host.path("missing").display()));
     }
-    let mut options = vec!["--roles", "dns_processor,nginx"];
+    let mut options = vec!["--roles", "dns_processor,host,nginx"];
     options.extend(
         settings
             .iter()

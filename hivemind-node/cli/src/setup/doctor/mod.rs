@@ -113,10 +113,10 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
         .await
         .ok();
     let token_file = EffectiveSettings::load(&server.config).map(|loaded| loaded.token_file);
-    if let Some(file) = token_file
+    let unused_token = token_file
         .ok()
-        .filter(|file| file.exists() && status.is_none() && !has_certificate(&settings.data_dir))
-    {
+        .filter(|file| file.exists() && status.is_none() && !has_certificate(&settings.data_dir));
+    if let Some(file) = &unused_token {
         let advice = "if the daemon runs, its log says what it waits for";
         checks.push(fail(
             "join",
@@ -127,8 +127,15 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
         ));
     }
     checks.extend(data_folder::check(&settings));
-    let identity = certificate::check(&settings, &mut checks);
-    checks.extend(network::check_ports(&settings, status.as_ref()));
+    // A daemon that waits with its token lacks an identity, and a seed has its port without a status.
+    // Advice about these would create a second cluster, or stop the seed.
+    let mut identity = None;
+    if unused_token.is_some() {
+        checks.retain(|result| result.check != "identity");
+    } else {
+        identity = certificate::check(&settings, &mut checks);
+        checks.extend(network::check_ports(&settings, status.as_ref()));
+    }
     checks.extend(network::check_addresses(&settings));
     checks.extend(network::check_mtu(&settings).await);
     checks.extend(check_roles(&settings, status.as_ref()));

@@ -35,7 +35,7 @@ const MAX_READERS: usize = 8;
 /// The survey must end before the executor retries its request.
 const ANSWER_TIMEOUT: Duration = REPEAT_AFTER.saturating_sub(Duration::from_secs(2));
 /// A proxy that takes longer would delay each step of a turn.
-const COUNT_TIMEOUT: Duration = Duration::from_secs(1);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 const LISTENERS_PATH: &str = "/api/v1/listeners";
 const IDLE_TIME: Duration = Duration::from_secs(5);
 const PAGE_LENGTH: usize = 16;
@@ -188,7 +188,7 @@ impl Readers {
         );
         let mut answers = JoinSet::new();
         for proxy in choose_readers(&view, counts_requests) {
-            if view.has_failed(proxy.node) {
+            if view.has_failed(proxy.node) || !view.is_reachable(proxy.node) {
                 continue;
             }
             let answer = Box::pin(self.clone().get_requests(proxy.clone(), path.clone()));

@@ -114,6 +114,9 @@ pub(in crate::runs) struct Turn {
     /// The state has no effect before this time.
     #[serde(skip)]
     due: Duration,
+    /// Whether the daemon has lost the request to retry failing checks at once.
+    #[serde(skip)]
+    needs_recheck: bool,
     /// The time of the current event.
     #[serde(skip)]
     now: Duration,
@@ -141,6 +144,7 @@ impl Turn {
             since: Duration::ZERO,
             phase_since: Duration::ZERO,
             due: Duration::ZERO,
+            needs_recheck: false,
             now: Duration::ZERO,
             lines: Vec::new(),
         }
@@ -196,6 +200,7 @@ impl Turn {
         self.now = now;
         self.since = now;
         self.phase_since = now;
+        self.needs_recheck = true;
     }
 
     /// Whether only the watch of the release remains.
@@ -746,7 +751,9 @@ impl Turn {
         };
         let mut checks = state.instances.iter().map(|instance| instance.check);
         let awaits_result = is_second && checks.any(|check| check == CheckResult::Pending);
-        if awaits_result && !self.has_lasted(limit) {
+        if std::mem::take(&mut self.needs_recheck) {
+            self.enter(State::Rechecking { is_second });
+        } else if awaits_result && !self.has_lasted(limit) {
             self.repeat_after(READ_INTERVAL);
         } else if self.now < self.phase_since + limit {
             self.enter_after(READ_INTERVAL, State::Verifying { is_second: false });

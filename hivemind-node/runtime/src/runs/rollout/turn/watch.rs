@@ -114,7 +114,12 @@ impl Watch {
             };
         let is_first = self.before.is_none();
         let traffic = observation.traffic.as_deref().unwrap_or_default();
-        let before = *self.before.get_or_insert_with(|| traffic::total(traffic));
+        let before = self.before.get_or_insert_default();
+        // The proxies may have been too slow for the first observation.
+        if before.requests == 0 && self.resumed.is_empty() {
+            *before = traffic::total(traffic);
+        }
+        let before = *before;
         if observation.traffic.is_some() {
             self.requests_due = now + LATER_REQUESTS_INTERVAL;
         }
