@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
+from pathlib import Path
 
 from drill.application import Application, deploy_command
 from drill.company import Company
@@ -26,6 +27,7 @@ from drill.trial import Trial
 from drill.users import summary
 from harness import run, until
 from harness.report import Figures, caught, report
+from versions import request_cost, rollout_time
 
 BETWEEN_REQUESTS = 0.05
 NO_SITE = Site("")
@@ -194,16 +196,25 @@ ROWS: dict[str, Callable[[int], Figures]] = {
     "flapping": flapping,
     "dead-machine": dead_machine,
 }
+#: These rows take the directory with the other version.
+COMPARISONS: dict[str, Callable[[Path], Figures]] = {"rollout-time": partial(rollout_time, small(WEB)), "request-cost": request_cost}
 
 
 def main() -> int:
     parser = argparse.ArgumentParser("benches/traffic/run", description=__doc__)
-    parser.add_argument("rows", nargs="*", metavar="ROW", default=list(ROWS), help=f"{', '.join(ROWS)}; default: all")
+    parser.add_argument("rows", nargs="*", metavar="ROW", help=f"{', '.join([*ROWS, *COMPARISONS])}; default: all that can run")
     parser.add_argument("--duration", type=parse_duration, default="5m", help="of a fault; a machine dies once for each 30 s; default: 5m")
+    parser.add_argument("--compare-with", type=Path, metavar="DIRECTORY", help=f"other binaries, for {' and '.join(COMPARISONS)}")
     options = parser.parse_args()
-    if unknown := set(options.rows) - set(ROWS):
-        parser.error(f"there is no row {min(unknown)}; choose from {', '.join(ROWS)}")
-    return report(figure for row in options.rows for figure in caught(row, ROWS[row](options.duration)))
+    rows = {name: partial(row, options.duration) for name, row in ROWS.items()}
+    if options.compare_with:
+        rows |= {name: partial(row, options.compare_with.absolute()) for name, row in COMPARISONS.items()}
+    for name in options.rows:
+        if name not in rows:
+            parser.error(
+                f"{name} needs --compare-with" if name in COMPARISONS else f"there is no row {name}; choose from {', '.join(rows)}"
+            )
+    return report(figure for name in options.rows or rows for figure in caught(name, rows[name]()))
 
 
 if __name__ == "__main__":

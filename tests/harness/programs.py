@@ -32,6 +32,11 @@ def run(*command: object, timeout: float = 180, **options: Any) -> str:
     return done.stdout
 
 
+def processor_seconds(pid: int) -> float:
+    # This is the id that clock_getcpuclockid returns on Linux. That clock is more exact than /proc.
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Program:
     """A process in the background, with its output in a file. The options are those of `subprocess.Popen`."""
 
@@ -57,8 +62,7 @@ class Program:
             self.process.wait()
 
     def processor_seconds(self) -> float:
-        # This is the id that clock_getcpuclockid returns on Linux. That clock is more exact than /proc.
-        return time.clock_gettime(~self.process.pid << 3 | 2)
+        return processor_seconds(self.process.pid)
 
     def megabytes(self, field: str, file: str = "status") -> float:
         """A figure about memory from a file in /proc/PID, such as `VmRSS`."""
