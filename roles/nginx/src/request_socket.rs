@@ -20,9 +20,10 @@ use std::time::Duration;
 
 use hivemind_sections::RequestHistory;
 use parking_lot::Mutex;
+use rustix::io::Errno;
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
-    SendAncillaryMessage, SendFlags, recv, recvmsg, sendmsg, sockopt,
+    SendAncillaryMessage, SendFlags, recvmsg, sendmsg, sockopt,
 };
 use rustix::process::geteuid;
 use tokio::io::Interest;
@@ -37,9 +38,14 @@ pub(crate) const SYSTEMD_SOCKET: &str = "/run/hivemind-requests.sock";
 const SYSTEMD_NAME: &str = "hivemind-requests.socket";
 /// The socket in the data directory through which the daemon gets it.
 const HANDOVER_FILE: &str = "nginx-handover.sock";
-/// Under load, the reports of this time are read together. A wake-up costs more than a report.
-const BATCH_TIME: Duration = Duration::from_millis(1);
-const MAX_BATCH: usize = 1_024;
+/// The time between two reads while requests arrive. A wake-up costs both processes more than a report.
+const MIN_PAUSE: Duration = Duration::from_millis(1);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
+/// The number of reports that can wait. It is 512 with systemd, and 10 by default.
+const QUEUE_SETTING: &str = "/proc/sys/net/unix/max_dgram_qlen";
+/// The send buffer of a worker holds about this many.
+const MAX_QUEUE: u32 = 256;
+const MAX_BATCH: u32 = 1_024;
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(30);
 /// The clock of the counts begins this long before the daemon, because requests may be older.
 const HEAD_START: Duration = Duration::from_hours(1);
@@ -78,10 +84,10 @@ fn bind(path: &Path, mode: u32) -> io::Result<UnixDatagram> {
     Ok(socket)
 }
 
-fn register(socket: UnixDatagram) -> io::Result<AsyncDatagram> {
+fn prepare(socket: UnixDatagram) -> io::Result<UnixDatagram> {
     socket.set_nonblocking(true)?;
     sockopt::set_socket_passcred(&socket, true)?;
-    AsyncDatagram::from_std(socket)
+    Ok(socket)
 }
 
 /// Whether a user may pass the directories above a socket. If not, nginx would log an error for each
@@ -93,7 +99,7 @@ pub(crate) fn may_reach(socket: &Path, user: u32) -> bool {
 }
 
 enum Source {
-    Own(AsyncDatagram),
+    Own(UnixDatagram),
     /// The socket of systemd arrives here with each installation, so a restart of its unit is harmless.
     Handover(AsyncDatagram),
 }
@@ -115,7 +121,7 @@ impl RequestCounter {
         if !path.is_absolute() || !path.to_str().is_some_and(is_plain) {
             return Err(io::Error::other("nginx cannot log to such a path"));
         }
-        Ok(Self::new(Source::Own(register(bind(path, 0o666)?)?)))
+        Ok(Self::new(Source::Own(prepare(bind(path, 0o666)?)?)))
     }
 
     /// Waits for the socket of systemd.
@@ -169,11 +175,11 @@ impl RequestCounter {
     }
 
     /// Never returns.
-    async fn count(&self, socket: &AsyncDatagram) {
+    async fn count(&self, socket: &UnixDatagram) {
         self.counts.lock().get_or_insert_with(|| {
             // These reports have waited for an unknown time.
             for _ in 0..MAX_BATCH {
-                if recv(socket, &mut [0], RecvFlags::empty()).is_err() {
+                if socket.recv(&mut [0]).is_err() {
                     break;
                 }
             }
@@ -191,34 +197,44 @@ impl RequestCounter {
     }
 
     /// Returns only after an error.
-    async fn receive(&self, socket: &AsyncDatagram) -> io::Result<()> {
-        let own_user = geteuid().as_raw();
-        let mut last = Instant::now();
+    async fn receive(&self, socket: &UnixDatagram) -> io::Result<()> {
+        let setting = fs::read_to_string(QUEUE_SETTING).unwrap_or_default();
+        let queue = setting.trim().parse().unwrap_or(10).clamp(1, MAX_QUEUE);
+        // A sudden load of up to a thousand requests a second loses no report.
+        let longest = MAX_PAUSE.min(MIN_PAUSE * queue);
+        let mut pause = longest;
         loop {
-            socket.readable().await?;
-            let now = Instant::now();
-            match socket.try_io(Interest::READABLE, || self.read_batch(socket, own_user)) {
-                // More are waiting.
-                Ok(()) => tokio::task::yield_now().await,
-                Err(error) if error.kind() != io::ErrorKind::WouldBlock => return Err(error),
-                Err(_) if now < last + 3 * BATCH_TIME => sleep(BATCH_TIME).await,
-                Err(_) => {}
+            match self.read_batch(socket)? {
+                0 if pause == longest => {
+                    // Only now is the socket registered. While it is, each report wakes the daemon.
+                    let registered = AsyncDatagram::from_std(socket.try_clone()?)?;
+                    registered.readable().await?;
+                    continue;
+                }
+                count if count > queue / 2 => pause = MIN_PAUSE.max(pause / 4),
+                count if count <= queue / 4 => pause = longest.min(pause * 2),
+                _ => {}
             }
-            last = now;
+            sleep(pause).await;
         }
     }
 
-    fn read_batch(&self, socket: &AsyncDatagram, own_user: u32) -> io::Result<()> {
+    /// Returns the number of reports.
+    fn read_batch(&self, socket: &UnixDatagram) -> io::Result<u32> {
+        let own_user = geteuid().as_raw();
         let now_ms = self.now_ms();
         let trusted = [0, own_user, self.worker_user.load(Ordering::Relaxed)];
         let mut counts = self.counts.lock();
         let counts = counts.get_or_insert_default();
         let mut line = [0; 1_024];
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmCredentials(1))];
-        for _ in 0..MAX_BATCH {
+        for count in 0..MAX_BATCH {
             let mut control = RecvAncillaryBuffer::new(&mut space);
             let buffers = &mut [IoSliceMut::new(&mut line)];
-            let length = recvmsg(socket, buffers, &mut control, RecvFlags::CMSG_CLOEXEC)?.bytes;
+            let length = match recvmsg(socket, buffers, &mut control, RecvFlags::CMSG_CLOEXEC) {
+                Err(Errno::WOULDBLOCK) => return Ok(count),
+                received => received?.bytes,
+            };
             let is_trusted = control.drain().any(|message| {
                 matches!(message, RecvAncillaryMessage::ScmCredentials(sender) if trusted.contains(&sender.uid.as_raw()))
             });
@@ -226,12 +242,12 @@ impl RequestCounter {
                 counts.add_line(line, now_ms);
             }
         }
-        Ok(())
+        Ok(MAX_BATCH)
     }
 }
 
 /// Waits for [`hand_over`].
-async fn next_socket(handover: &AsyncDatagram) -> AsyncDatagram {
+async fn next_socket(handover: &AsyncDatagram) -> UnixDatagram {
     let receive = || {
         let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(1))];
         let mut control = RecvAncillaryBuffer::new(&mut space);
@@ -242,7 +258,7 @@ async fn next_socket(handover: &AsyncDatagram) -> AsyncDatagram {
             RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
             _ => None,
         });
-        register(socket.ok_or(io::ErrorKind::InvalidData)?.into())
+        prepare(socket.ok_or(io::ErrorKind::InvalidData)?.into())
     };
     loop {
         match handover.async_io(Interest::READABLE, receive).await {

@@ -3,13 +3,16 @@
 use std::collections::BTreeSet;
 
 use clap::Args;
-use hivemind_api::model::{Release, ReleaseResult, Releases, SelectedTargets, SelectorBody};
+use hivemind_api::model::{
+    Release, ReleaseResult, Releases, RequestStep, SelectedTargets, SelectorBody, ServiceRequests,
+};
 use hivemind_api::rfc3339;
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::host_selector::HostSelector;
 use hivemind_core::wire::run::{RunId, SignedRun};
+use hivemind_sections::RequestCount;
 
 use super::repetition::{RepeatArgs, Repetition, verified};
 use super::rollout::{make_urgent, parse_service};
@@ -135,6 +138,14 @@ pub(crate) async fn rollback(
         "returning {} to the release {}, which {} has rolled out in run {}",
         args.service, release.name, release.author, release.run
     ));
+    // One host after the other would only prolong an outage.
+    let half = hosts.len().div_ceil(2) as u32;
+    if (1..half).contains(&request.spec.at_once) && is_down(&client, &args.service).await {
+        request.spec.at_once = half;
+        printer.note(&format!(
+            "most requests fail at each instance, so {half} hosts go at once"
+        ));
+    }
     let repetition = Repetition {
         id: &release.run,
         request,
@@ -142,6 +153,19 @@ pub(crate) async fn rollback(
         foreign_signer: None,
     };
     repetition.send(client, &key, &args.repeat, printer).await
+}
+
+/// Whether at least half of the recent requests have failed at each instance that has had any. A
+/// credential that may not read them only gets a slower rollback.
+async fn is_down(client: &ApiClient, service: &str) -> bool {
+    const MIN_ERRORS: u64 = 10;
+    let path = format!("/api/v1/requests?service={service}&seconds=20&step=20");
+    let Ok(requests) = client.get::<ServiceRequests>(&path).await else {
+        return false;
+    };
+    let mut steps = requests.instances.iter().flat_map(|one| &one.steps);
+    let all: RequestCount = steps.clone().map(RequestStep::count).sum();
+    all.errors >= MIN_ERRORS && steps.all(|step| step.errors >= step.requests.div_ceil(2))
 }
 
 /// The position of the rollout to repeat. The newest is first.
