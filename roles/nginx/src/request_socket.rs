@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use rustix::io::Errno;
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer,
-    SendAncillaryMessage, SendFlags, recvmsg, sendmsg, sockopt,
+    SendAncillaryMessage, SendFlags, recv, recvmsg, sendmsg, sockopt,
 };
 use rustix::process::geteuid;
 use tokio::io::Interest;
@@ -45,6 +45,8 @@ const MAX_PAUSE: Duration = Duration::from_millis(100);
 const QUEUE_SETTING: &str = "/proc/sys/net/unix/max_dgram_qlen";
 /// The send buffer of a worker holds about this many.
 const MAX_QUEUE: u32 = 256;
+/// Each unit that gets the socket shares its mode with the daemon, and could make it block.
+const RECEIVE: RecvFlags = RecvFlags::DONTWAIT.union(RecvFlags::CMSG_CLOEXEC);
 const MAX_BATCH: u32 = 1_024;
 const CLEANUP_INTERVAL: Duration = Duration::from_secs(30);
 /// The clock of the counts begins this long before the daemon, because requests may be older.
@@ -179,7 +181,7 @@ impl RequestCounter {
         self.counts.lock().get_or_insert_with(|| {
             // These reports have waited for an unknown time.
             for _ in 0..MAX_BATCH {
-                if socket.recv(&mut [0]).is_err() {
+                if recv(socket, &mut [0], RECEIVE).is_err() {
                     break;
                 }
             }
@@ -231,7 +233,7 @@ impl RequestCounter {
         for count in 0..MAX_BATCH {
             let mut control = RecvAncillaryBuffer::new(&mut space);
             let buffers = &mut [IoSliceMut::new(&mut line)];
-            let length = match recvmsg(socket, buffers, &mut control, RecvFlags::CMSG_CLOEXEC) {
+            let length = match recvmsg(socket, buffers, &mut control, RECEIVE) {
                 Err(Errno::WOULDBLOCK) => return Ok(count),
                 received => received?.bytes,
             };
@@ -253,7 +255,7 @@ async fn next_socket(handover: &AsyncDatagram) -> UnixDatagram {
         let mut control = RecvAncillaryBuffer::new(&mut space);
         let mut byte = [0];
         let buffers = &mut [IoSliceMut::new(&mut byte)];
-        recvmsg(handover, buffers, &mut control, RecvFlags::CMSG_CLOEXEC)?;
+        recvmsg(handover, buffers, &mut control, RECEIVE)?;
         let socket = control.drain().find_map(|message| match message {
             RecvAncillaryMessage::ScmRights(mut sockets) => sockets.next(),
             _ => None,
