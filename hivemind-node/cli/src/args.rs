@@ -320,13 +320,13 @@ Example:
     #[command(after_help = "Example:\n  hivemind runs --filter 'web1.command.>'")]
     Runs(RunsArgs),
     /// List the releases of a service, with their results and authors
-    #[command(after_help = "Examples:\n  hivemind releases web\n  hivemind releases web --current")]
+    #[command(after_help = "Example:\n  hivemind releases web\n  hivemind releases web --current")]
     Releases(ReleasesArgs),
     /// Return a service to an earlier release
     ///
     /// Shows the command of that release's rollout, and repeats it with --replace and your
     /// signature. Your key, or one that you name with --trust, must have signed the original.
-    #[command(after_help = "Examples:\n  hivemind rollback web\n  hivemind rollback web v41")]
+    #[command(after_help = "Example:\n  hivemind rollback web\n  hivemind rollback web v41")]
     Rollback(RollbackArgs),
     /// Print your public key for `hivemind run`, creating the key pair if needed
     #[command(after_help = "Example:\n  hivemind signing-key")]

@@ -203,7 +203,7 @@ groups:
             {{- if $i }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}.
           description: '`hivemind services` shows the reason for each instance.'
 
-      - alert: HivemindRequestsFailing
+      - alert: HivemindInstanceErrors
         # Fires if more than 5 % of the requests to an instance fail, and at least 10 in 5 minutes.
         expr: hivemind:failing_requests
         for: 10m

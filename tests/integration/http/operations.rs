@@ -448,7 +448,7 @@ async fn every_operation_matches_the_openapi_document() {
             );
         }
     }
-    assert_eq!(operations, 193);
+    assert_eq!(operations, 196);
 }
 
 #[test]

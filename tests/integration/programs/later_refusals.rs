@@ -53,7 +53,7 @@ const LOCAL: &str =
 
 /// Commands that make a change only with failed work, lost records, a closed path or a Consul. They send it like
 /// one of the commands above.
-const NEED_MORE: &str = "consumer retry, consumer drop, runs retry, region salvage, routes release, import consul, consul switch, consul back";
+const NEED_MORE: &str = "consumer retry, consumer drop, rollback, runs retry, region salvage, routes release, import consul, consul switch, consul back";
 
 /// Commands that have one exit status for all failures.
 const ONE_STATUS: &str = "once";

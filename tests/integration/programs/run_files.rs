@@ -97,7 +97,7 @@ fn a_file_stays_aboard_until_its_run_ends_and_a_changed_one_starts_nothing() {
             .voter
             .hivemind(&[&["runs", "retry", &id, "--signing-key-file", &key], options].concat())
     };
-    assert_fails(&retry(&[]), 2, "notes.txt again");
+    assert_fails(&retry(&[]), 2, "notes.txt of run");
     assert_fails(&retry(&["--file", &key]), 1, "was changed");
     retry(&["--wait", "--file", &file]).success();
 

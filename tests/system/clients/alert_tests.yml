@@ -441,12 +441,12 @@ tests:
       - eval_time: 24m
         expr: *firing
         exp_samples:
-          - labels: '{alertname="HivemindRequestsFailing", severity="warning", job="c", service="web", host="web1", service_instance="web:80"}'
+          - labels: '{alertname="HivemindInstanceErrors", severity="warning", job="c", service="web", host="web1", service_instance="web:80"}'
             value: 1
       - { eval_time: 45m, exp_samples: [], expr: *firing }
     alert_rule_test:
       - eval_time: 24m
-        alertname: HivemindRequestsFailing
+        alertname: HivemindInstanceErrors
         exp_alerts:
           - exp_labels: { job: c, service: web, host: web1, service_instance: 'web:80', severity: warning }
             exp_annotations:

@@ -359,7 +359,7 @@ test("a service shows the requests that a real nginx has sent to each instance",
       return application.address().port;
     }),
   );
-  const hostFiles = join(cluster.folder, "hosts.d");
+  const hostFiles = join(cluster.folder, "shop-host-files");
   mkdirSync(hostFiles);
   const instances = [good, bad].map((port) => `{ name = "My.Shop", port = ${port}, address = "127.0.0.1" }`);
   writeFileSync(join(hostFiles, "shop.toml"), `service = [${instances}]\nhttp = [{ names = ["shop.test"], service = "my-shop" }]`);

@@ -152,7 +152,7 @@ impl TurnDriver {
         }
     }
 
-    /// Call this after the verdict. Returns when the release needs no more watch.
+    /// Call this after the verdict. Returns when the watch of the release has ended.
     pub(in crate::runs) async fn guard(mut self) {
         let (no_output, _) = mpsc::channel(1);
         let last = self.advance(&no_output, &Notify::new()).await;

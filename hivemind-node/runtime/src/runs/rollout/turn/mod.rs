@@ -590,6 +590,9 @@ impl Turn {
                 if obstacle.is_some() && is_first {
                     return self.enter(State::AwaitingReaders { is_second: true });
                 }
+                if self.step.is_failing {
+                    self.print("not waiting any longer, because their requests fail");
+                }
                 self.end_take_out(state);
             }
         }
@@ -598,7 +601,6 @@ impl Turn {
     /// If not, it plans the next survey.
     fn have_clients_gone(&mut self, state: &ServiceState) -> bool {
         if self.step.is_failing {
-            self.print("not waiting any longer, because their requests fail");
             return true;
         }
         let caches_end = self.since + self.options.drain_time;
