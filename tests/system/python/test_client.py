@@ -1,12 +1,13 @@
 """What only the Python package has. `./test full` runs this folder with the Python of the system, and with the newest one."""
 
+import json
 import multiprocessing
 import threading
 
-import httpx
 import pytest
-from hivemind_client import Client, Denied, LostRecords, NotFound, Unavailable, Unreachable
+from hivemind_client import Client, Closed, Denied, LostRecords, NotFound, Unavailable, Unreachable
 from hivemind_client._errors import error_of
+from hivemind_client._http import Response
 
 from harness import free_port, until
 
@@ -114,6 +115,23 @@ def test_a_busy_table_with_a_short_history_can_be_listed(cluster, endpoints):
 
 @pytest.mark.parametrize(("kind", "is_lost"), [("lost-records", True), ("unavailable", False)])
 def test_python_tells_lost_records_by_their_problem_type(kind: str, is_lost: bool) -> None:
-    error = error_of(httpx.Response(503, json={"type": f"urn:hivemind:problem:{kind}", "detail": "damaged records: salvage"}))
+    problem = {"type": f"urn:hivemind:problem:{kind}", "detail": "damaged records: salvage"}
+    error = error_of(Response(503, {}, json.dumps(problem).encode()))
     assert isinstance(error, Unavailable)
     assert isinstance(error, LostRecords) == is_lost
+
+
+def test_an_idle_worker_reads_no_other_consumer(scene, monkeypatch):
+    monkeypatch.setattr("hivemind_client._worker.WAIT", 0.05)
+    scene.node.request("PUT", f"/api/v1/streams/{scene.name}/consumers/idle", {"from": "new"})
+    responses = []
+    with Client(scene.url) as client, pytest.raises(Closed):
+
+        def note(_path, body):
+            responses.append(body)
+            if len(responses) == 6:
+                client.close(wait=0)
+
+        scene.relay.loses = note
+        client.consume(scene.name, "idle", print)
+    assert b'"work"' not in b"".join(responses)

@@ -119,14 +119,14 @@ def test_an_exit_during_any_request_leaves_nothing_taken(scene: Scene, client: C
     scene.assert_released(next_text)
 
 
-# The finalizer of a response complains if its constructor was interrupted.
-@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+# An interruption can come before a coroutine has started.
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 def test_a_client_works_after_an_interruption_in_any_function_of_its_transport(endpoints: list[str]) -> None:
     """An interruption must leave no lock taken, and no answer for the next request."""
     tried: set[object] = set()
 
     def interrupt_at_new_place(frame: FrameType, event: str, _: object) -> None:
-        is_transport = frame.f_globals["__name__"].startswith(("http.client", "httpcore", "hivemind_client._blocking_pool"))
+        is_transport = frame.f_globals["__name__"].startswith(("hivemind_client._http", "hivemind_client._blocking_runtime"))
         if event == "call" and is_transport and frame.f_code not in tried:
             tried.add(frame.f_code)
             raise KeyboardInterrupt

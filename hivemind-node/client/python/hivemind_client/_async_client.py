@@ -5,11 +5,11 @@ import math
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from typing import NoReturn, Self, overload
 
-from ._asyncio_runtime import AsyncioRuntime
 from ._base_client import BaseClient
 from ._lock import BaseLock
 from ._records import Listing, Record
 from ._registration import BaseRegistration
+from ._runtime import Runtime
 from ._services import Instance
 from ._transaction import BaseTransaction
 
@@ -50,7 +50,11 @@ class AsyncClient(BaseClient):
     Each call can be cancelled. It first gives back a lock, record or instance that it has taken. A cancelled write may have been made.
     """
 
-    _runtime = AsyncioRuntime()
+    def _runtime(self) -> Runtime:
+        # A program with the blocking client does not pay for the import of asyncio.
+        from ._asyncio_runtime import AsyncioRuntime
+
+        return AsyncioRuntime()
 
     async def close(self, *, wait: float = 15) -> None:
         """Stops in order, like `Client.close`. Unlike a cancellation, it lets the work finish."""

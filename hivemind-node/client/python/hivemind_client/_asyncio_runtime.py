@@ -6,17 +6,18 @@ A program can cancel all tasks, as `asyncio.run` does at its end. That includes 
 import asyncio
 import contextlib
 import math
-import ssl
+import socket
+from asyncio.trsock import TransportSocket
 from collections.abc import Callable, Coroutine
-from typing import Any, TypeVar
-
-import httpx
+from typing import Any, TypeVar, cast
 
 from ._fork import keep_from_children
-from ._runtime import CONNECT_TIMEOUT, IDLE_CONNECTIONS, IDLE_SECONDS, Action, Address, Flag, waking
+from ._runtime import Action, Address, Flag, waking
 
 T = TypeVar("T")
 
+#: If an address of a name is silent for this long, the next one is tried too (RFC 8305). In seconds.
+NEXT_ADDRESS_DELAY = 0.25
 #: An event loop has only weak references to its tasks.
 _TASKS: set[asyncio.Task[Any]] = set()
 
@@ -44,61 +45,118 @@ def _waker(event: asyncio.Event) -> Callable[[], None]:
     return wake
 
 
-class AsyncioPool:
-    def __init__(self, address: Address) -> None:
-        self._address = address
-        self._connect_loop()
+class AsyncioStream(asyncio.Protocol):
+    """Its timeouts cancel no task, so they cannot swallow a cancellation that arrives at the same time."""
 
-    def _connect_loop(self) -> None:
+    def __init__(self) -> None:
         self._loop = asyncio.get_running_loop()
-        limits = httpx.Limits(max_connections=None, max_keepalive_connections=IDLE_CONNECTIONS, keepalive_expiry=IDLE_SECONDS)
-        self._transport = httpx.AsyncHTTPTransport(verify=self._address.tls, uds=self._address.socket_path, limits=limits)
-        self._http = httpx.AsyncClient(transport=self._transport, trust_env=False)
+        self._transport: asyncio.Transport | None = None
+        self._received: list[bytes] = []
+        self._is_paused = False
+        self._error: Exception | None = None
+        self._progress = asyncio.Event()
 
-    async def send(self, request: httpx.Request, timeout: float, wait: float, abort: Flag) -> httpx.Response:
+    async def connect(self, address: Address) -> None:
+        if address.socket_path:
+            await self._loop.create_unix_connection(lambda: self, address.socket_path)
+        else:
+            # Other event loops, such as uvloop, lack this option.
+            is_standard = isinstance(self._loop, asyncio.BaseEventLoop)
+            options: dict[str, Any] = {"happy_eyeballs_delay": NEXT_ADDRESS_DELAY} if is_standard else {}
+            await self._loop.create_connection(lambda: self, address.host, address.port, ssl=address.tls, **options)
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        # The sockets of other event loops can still name a descriptor after they have closed it.
+        if isinstance(opened := transport.get_extra_info("socket"), TransportSocket):
+            keep_from_children(self, cast(socket.socket, opened))
+
+    def connection_lost(self, error: Exception | None) -> None:
+        self._transport = None
+        self._error = error
+        self._progress.set()
+
+    def data_received(self, data: bytes) -> None:
+        self._received.append(data)
+        self._progress.set()
+
+    def pause_writing(self) -> None:
+        self._is_paused = True
+
+    def resume_writing(self) -> None:
+        self._is_paused = False
+        self._progress.set()
+
+    async def write(self, data: bytes, timeout: float) -> None:
+        if not self._transport or self._transport.is_closing():
+            raise ConnectionResetError
+        self._transport.write(data)
+        while self._transport and self._is_paused:
+            await self._wait(timeout)
+
+    async def read(self, timeout: float) -> bytes:
+        while self._transport and not self._received:
+            await self._wait(timeout)
+        if self._error and not self._received:
+            raise OSError(str(self._error)) from self._error
+        data = b"".join(self._received)
+        self._received.clear()
+        return data
+
+    def idle_descriptor(self) -> int | None:
         # The connections of an earlier `asyncio.run` have ended with their loop.
-        if self._loop is not asyncio.get_running_loop():
-            self._connect_loop()
-        timeouts = httpx.Timeout(timeout + wait, connect=min(timeout, CONNECT_TIMEOUT))
-        request.extensions = {"timeout": timeouts.as_dict(), "trace": self._trace}
+        if not self._transport or self._transport.is_closing() or self._received or self._loop is not asyncio.get_running_loop():
+            return None
+        opened = self._transport.get_extra_info("socket")
+        return int(opened.fileno()) if opened else None
 
-        # The timeouts of httpx cancel their task. In the caller's task, they could swallow a cancellation that arrives at the same time.
-        exchange = _spawn("hivemind request", self._http.send(request))
-        exchange.add_done_callback(_ignore_result)
-        over = asyncio.Event()
-        exchange.add_done_callback(lambda _: over.set())
+    def abort(self) -> None:
+        if not self._loop.is_closed():
+            self._loop.call_soon_threadsafe(self._abort_now)
+
+    close = abort
+
+    def _abort_now(self) -> None:
+        if self._transport:
+            self._transport.abort()
+
+    async def _wait(self, timeout: float) -> None:
+        def expire() -> None:
+            # If the event loop was blocked, data and the timer arrive together.
+            if not self._progress.is_set():
+                expired.set()
+                self._progress.set()
+
+        expired = Flag()
+        self._progress.clear()
+        timer = self._loop.call_later(timeout, expire)
         try:
-            with waking(_waker(over), abort):
-                await over.wait()
+            await self._progress.wait()
         finally:
-            exchange.cancel()
-        if not exchange.done() or exchange.cancelled():
-            raise httpx.ReadError("the request was cancelled")
-        # httpx lets some errors of TLS through, which would end the renewals of a lock.
-        try:
-            return exchange.result()
-        except ssl.SSLCertVerificationError as error:
-            raise httpx.ConnectError(str(error)) from error
-        except OSError as error:
-            raise httpx.ReadError(str(error)) from error
-
-    async def close(self) -> None:
-        if self._loop is asyncio.get_running_loop():
-            # Old versions of httpx close the connections, and then complain about the requests that were abandoned.
-            with contextlib.suppress(RuntimeError):
-                await self._transport.aclose()
-
-    async def _trace(self, event: str, details: dict[str, Any]) -> None:
-        if event in ("connection.connect_tcp.complete", "connection.connect_unix_socket.complete", "connection.start_tls.complete"):
-            stream = details["return_value"]
-            keep_from_children(stream, stream.get_extra_info("socket"))
+            timer.cancel()
+        if expired.is_set():
+            raise TimeoutError("timed out")
 
 
 class AsyncioRuntime:
     is_async = True
 
-    def pool(self, address: Address) -> AsyncioPool:
-        return AsyncioPool(address)
+    async def connect(self, address: Address, timeout: float, abort: Flag) -> AsyncioStream:
+        stream = AsyncioStream()
+        ended = Flag()
+        connecting = _spawn("hivemind connection", stream.connect(address))
+        connecting.add_done_callback(_ignore_result)
+        connecting.add_done_callback(lambda _: ended.set())
+        try:
+            await self.wait(timeout, ended, abort)
+            if not connecting.done() or connecting.cancelled():
+                raise TimeoutError("timed out")
+            connecting.result()
+        except BaseException:
+            connecting.cancel()
+            stream.close()
+            raise
+        return stream
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         woken = asyncio.Event()

@@ -1,16 +1,18 @@
 """The settings of both clients."""
 
 import codecs
+import functools
 import os
 import re
-import ssl
 from collections.abc import Sequence
-from pathlib import Path
-from typing import ClassVar
+from typing import TYPE_CHECKING
 
 from ._calls import Calls
 from ._connection import Connection
 from ._runtime import Runtime
+
+if TYPE_CHECKING:
+    import ssl
 
 
 class _Default(str):
@@ -21,8 +23,6 @@ _LOCAL_DAEMON = _Default("http://127.0.0.1:6553")
 
 
 class BaseClient:
-    _runtime: ClassVar[Runtime]
-
     def __init__(
         self,
         endpoints: str | Sequence[str] = _LOCAL_DAEMON,
@@ -42,13 +42,27 @@ class BaseClient:
         if credential is None and credential_file is not None:
             credential = _read_text(credential_file)
         secret = None if credential is None else _secret_in(credential)
-        tls = ssl.create_default_context(cadata=None if ca_file is None else _read_text(ca_file))
-        connection = Connection(self._runtime, [endpoints] if isinstance(endpoints, str) else endpoints, secret, tls, timeout)
+        tls = functools.cache(lambda: _tls_context(ca_file))
+        # A wrong file is reported even if no endpoint needs it.
+        if ca_file is not None:
+            tls()
+        connection = Connection(self._runtime(), [endpoints] if isinstance(endpoints, str) else endpoints, secret, tls, timeout)
         self._calls = Calls(connection, None if region == "global" else region, table)
+
+    def _runtime(self) -> Runtime:
+        raise NotImplementedError
+
+
+def _tls_context(ca_file: str | os.PathLike[str] | None) -> "ssl.SSLContext":
+    # The module and the system's certificates take longer to load than this whole package, and a local daemon needs neither.
+    import ssl
+
+    return ssl.create_default_context(cadata=None if ca_file is None else _read_text(ca_file))
 
 
 def _read_text(path: str | os.PathLike[str]) -> str:
-    content = Path(path).read_bytes()
+    with open(path, "rb") as file:
+        content = file.read()
     # PowerShell saves the output of a command as UTF-16.
     return content.decode("utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig")
 

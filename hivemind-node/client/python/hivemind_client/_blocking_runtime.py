@@ -2,15 +2,18 @@
 
 import contextlib
 import queue
+import socket
 import sys
 import threading
 from collections.abc import Coroutine
 from typing import Any, TypeVar, cast
 
-from ._blocking_pool import BlockingPool
+from ._fork import keep_from_children
 from ._runtime import Action, Address, Flag, waking
 
 T = TypeVar("T")
+
+READ_BYTES = 64 << 10
 
 
 def run(coroutine: Coroutine[Any, Any, T]) -> T:
@@ -22,11 +25,52 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the blocking runtime never suspends")
 
 
+class BlockingStream:
+    def __init__(self, opened: socket.socket) -> None:
+        self._socket = opened
+        keep_from_children(self, opened)
+
+    async def write(self, data: bytes, timeout: float) -> None:
+        self._limit(timeout)
+        self._socket.sendall(data)
+
+    async def read(self, timeout: float) -> bytes:
+        self._limit(timeout)
+        return self._socket.recv(READ_BYTES)
+
+    def idle_descriptor(self) -> int:
+        return self._socket.fileno()
+
+    def abort(self) -> None:
+        # Closing the socket would not end a read. The method of an `SSLSocket` would first switch off the encryption, while another
+        # thread may write.
+        with contextlib.suppress(OSError):
+            socket.socket.shutdown(self._socket, socket.SHUT_RDWR)
+
+    def close(self) -> None:
+        self._socket.close()
+
+    def _limit(self, timeout: float) -> None:
+        # Each change is a system call.
+        if self._socket.gettimeout() != timeout:
+            self._socket.settimeout(timeout)
+
+
 class BlockingRuntime:
     is_async = False
 
-    def pool(self, address: Address) -> BlockingPool:
-        return BlockingPool(address)
+    async def connect(self, address: Address, timeout: float, abort: Flag) -> BlockingStream:
+        opened = socket.socket(socket.AF_UNIX) if address.socket_path else socket.create_connection((address.host, address.port), timeout)
+        try:
+            if address.socket_path:
+                opened.settimeout(timeout)
+                opened.connect(address.socket_path)
+            else:
+                opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, True)
+            return BlockingStream(address.tls.wrap_socket(opened, server_hostname=address.host) if address.tls else opened)
+        except BaseException:
+            opened.close()
+            raise
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         # A signal handler may put into this kind of queue while its own thread waits for it.

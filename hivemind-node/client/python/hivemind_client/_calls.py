@@ -6,10 +6,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NoReturn
 
-import httpx
-
 from ._connection import Connection, Request, duration, segment
 from ._errors import Error, NotFound
+from ._http import Response
 from ._lock import Contender, Lease
 from ._records import Listing, Record, bytes_of
 from ._registration import OwnEntry
@@ -69,7 +68,7 @@ class Calls:
         return int(response.json()["revision"])
 
     async def queue(self, stream: str, subject: str, value: str | bytes, key: str | None) -> None:
-        # httpx would refuse such a header with an error that looks like a lost answer.
+        # It becomes a header, which a line break would end.
         if key is not None and not (re.fullmatch("[ -~]{1,255}", key) and key == key.strip()):
             raise Error("an idempotency key has 1 to 255 printable characters of ASCII, and no space at an end", "bad-request")
         request = Request("POST", f"/api/v1/host/queue/{segment(stream)}/{segment(subject)}", {"region": self.region}, bytes_of(value))
@@ -80,7 +79,7 @@ class Calls:
     async def consume(self, stream: str, consumer: str, work: Callable[[Record], object]) -> NoReturn:
         await Worker(self.connection, self.region, stream, consumer).run(work)
 
-    async def _change(self, request: Request) -> httpx.Response:
+    async def _change(self, request: Request) -> Response:
         return await self.connection.call(lambda: self.connection.change(request))
 
     def _keys(self, prefix: str, allow_stale: bool, allow_partial: bool) -> Keys:

@@ -12,6 +12,7 @@ from ._blocking_runtime import BlockingRuntime, run
 from ._lock import BaseLock
 from ._records import Listing, Record
 from ._registration import BaseRegistration
+from ._runtime import Runtime
 from ._services import Instance
 from ._transaction import BaseTransaction
 from ._worker import NOT_PLAIN
@@ -65,7 +66,8 @@ class Client(BaseClient):
     After its first response, each call waits for a daemon that restarts: for 10 s, or for `timeout` if that is shorter.
     """
 
-    _runtime = BlockingRuntime()
+    def _runtime(self) -> Runtime:
+        return BlockingRuntime()
 
     def close(self, *, wait: float = 15) -> None:
         """Stops in order. Any thread can call it, and so can a signal handler.

@@ -7,21 +7,22 @@ import ipaddress
 import json
 import math
 import os
-import ssl
 import time
-import uuid
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Self, TypeVar
-from urllib.parse import quote, urlsplit
-
-import httpx
+from typing import TYPE_CHECKING, Self, TypeVar
+from urllib.parse import quote, unquote, urlencode, urlsplit
 
 from ._errors import Denied, Error, OutcomeUnknown, TooLarge, Unavailable, Unreachable, closed_error, error_of
+from ._http import ConnectError, Pool, Response
 from ._lifecycle import Lifecycle, Purpose, Use
-from ._runtime import Address, Flag, Pool, Runtime
+from ._runtime import Address, Flag, Runtime
+
+if TYPE_CHECKING:
+    import ssl
 
 T = TypeVar("T")
+MakeTls = Callable[[], "ssl.SSLContext"]
 
 # All times are in seconds.
 RETRY_DELAY = 0.25
@@ -34,14 +35,20 @@ WAIT = 5.0
 #: The client leaves a node after cancelled calls have waited this long for it, without a response in between.
 MAX_VAIN_WAIT = 0.5
 MAX_REQUEST_BYTES = 1 << 20
+#: The limit for a path with its query.
+MAX_TARGET_BYTES = 65_534
 SOCKET_DENIED = "permission denied; only root, the daemon's user and the group of the socket may use it; use a URL and a credential"
 
 
 def segment(text: str) -> str:
-    """A name or key in a path. httpx would resolve parts such as `..`."""
+    """A name or key in a path. A proxy would resolve parts such as `..`."""
     if not text:
         raise Error("a name, key or subject cannot be empty", "bad-request")
     return quote(text, safe="").replace(".", "%2E")
+
+
+def random_id() -> str:
+    return os.urandom(16).hex()
 
 
 def duration(seconds: float) -> str:
@@ -66,7 +73,7 @@ class Request:
 
     def with_key(self, key: str | None = None) -> Self:
         """Adds an idempotency key, unless it has one. A repetition then has no effect, and gets the first answer."""
-        return replace(self, headers={"Idempotency-Key": key or uuid.uuid4().hex} | self.headers)
+        return replace(self, headers={"Idempotency-Key": key or random_id()} | self.headers)
 
 
 class _SocketDenied(Unreachable):
@@ -74,63 +81,74 @@ class _SocketDenied(Unreachable):
 
 
 class _Node:
-    def __init__(self, endpoint: str, credential: str | None, tls: ssl.SSLContext) -> None:
+    def __init__(self, endpoint: str, credential: str | None, tls: MakeTls) -> None:
         self.name = endpoint
         socket_path = endpoint if endpoint.startswith("/") else None
-        url = httpx.URL("http://localhost" if socket_path else endpoint)
-        if url.scheme not in ("http", "https") or not url.host:
+        url = urlsplit("http://localhost" if socket_path else endpoint)
+        if url.scheme not in ("http", "https") or not url.hostname:
             raise ValueError(f"{endpoint!r} is not an endpoint; write a URL such as https://eu1:6553, or the path of the daemon's socket")
-        self.is_local = _is_loopback(url.host)
+        self.is_local = _is_loopback(url.hostname)
         if credential and url.scheme == "http" and not self.is_local:
             raise ValueError(f"{endpoint}: others could read the credential; use https, and set ca_file")
-        self.address = Address(url, socket_path, tls)
+        is_tls = url.scheme == "https"
+        self.address = Address(url.hostname, url.port or (443 if is_tls else 80), socket_path, tls() if is_tls else None)
         #: Whether the address is known to be that of a node.
         self.has_answered = False
         self.responded_at = -math.inf
         #: The total time of the calls that were cancelled since the last response.
         self.vain_wait = 0.0
-        self._url = str(url).rstrip("/")
-        self._headers = {"Accept": "application/json", "Accept-Encoding": "gzip", "User-Agent": "hivemind-client"}
-        if url.userinfo:
-            self._headers["Authorization"] = "Basic " + base64.b64encode(f"{url.username}:{url.password}".encode()).decode()
+        self._base_path = quote(url.path.rstrip("/"), safe="/%:@!$&'()*+,;=")
+        host = url.netloc.rpartition("@")[2]
+        self._headers = {
+            "Host": host if host.isascii() else host.encode("idna").decode(),
+            "Accept": "application/json",
+            "Accept-Encoding": "gzip",
+            "User-Agent": "hivemind-client",
+        }
+        if url.username or url.password:
+            user = unquote(f"{url.username}:{url.password or ''}")
+            self._headers["Authorization"] = "Basic " + base64.b64encode(user.encode()).decode()
         elif credential:
             self._headers["Authorization"] = f"Bearer {credential}"
 
-    async def send(self, pool: Pool, request: Request, timeout: float, abort: Flag) -> httpx.Response:
+    def _encode(self, request: Request) -> bytes:
         is_json = not isinstance(request.body, bytes)
         content = request.body if isinstance(request.body, bytes) else json.dumps(request.body).encode()
         # The node would close the connection during the upload, and the outcome would seem to be unknown.
         if len(content) > MAX_REQUEST_BYTES:
             raise TooLarge(f"the request has {len(content)} bytes; the limit is {MAX_REQUEST_BYTES}", "too-large")
-        query = request.query | {"wait": duration(request.wait) if request.wait else None}
+        parameters = request.query | {"wait": duration(request.wait) if request.wait else None}
+        query = urlencode({name: value for name, value in parameters.items() if value is not None})
+        target = self._base_path + request.path + (f"?{query}" if query else "")
+        if len(target) > MAX_TARGET_BYTES:
+            raise Error("a name or key is not valid: it is too long", "bad-request")
+        headers = self._headers | request.headers
+        if request.method != "GET":
+            headers["Content-Type"] = "application/json" if is_json else "application/octet-stream"
+            headers["Content-Length"] = str(len(content))
+        lines = "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
+        return f"{request.method} {target} HTTP/1.1\r\n{lines}\r\n".encode() + content
+
+    async def send(self, pool: Pool, request: Request, timeout: float, abort: Flag) -> Response:
         try:
-            message = httpx.Request(
-                request.method,
-                self._url + request.path,
-                params={name: value for name, value in query.items() if value is not None},
-                content=content,
-                headers=self._headers | request.headers | {"Content-Type": "application/json" if is_json else "application/octet-stream"},
-            )
-            response = await pool.send(message, timeout, request.wait, abort)
-        except httpx.InvalidURL as error:
-            raise Error(f"a name or key is not valid: {error}", "bad-request") from error
-        except (httpx.ConnectError, httpx.ConnectTimeout) as error:
-            if self.address.socket_path and _is_permission_error(error):
+            response = await pool.send(self._encode(request), timeout, request.wait, abort)
+        except ConnectError as error:
+            if self.address.socket_path and isinstance(error.__cause__, PermissionError):
                 raise _SocketDenied(f"{self.name}: {SOCKET_DENIED}", "unavailable") from error
             raise Unreachable(f"{self.name}: {_reason(error)}", "unavailable") from error
-        except httpx.RequestError as error:
+        except OSError as error:
             raise self._lost(request, _reason(error)) from error
         self.responded_at = time.monotonic()
         self.vain_wait = 0.0
-        if response.is_success:
+        if response.status < 300:
             self.has_answered = True
             return response
         if problem := error_of(response):
             self.has_answered = True
             raise problem
-        if response.is_server_error:
-            raise self._lost(request, f"status {response.status_code}")
-        raise Error(f"{self.name} is not a hivemind node: status {response.status_code}", "bad-request")
+        if response.status >= 500:
+            raise self._lost(request, f"status {response.status}")
+        raise Error(f"{self.name} is not a hivemind node: status {response.status}", "bad-request")
 
     def _lost(self, request: Request, reason: str) -> Error:
         if request.method == "GET":
@@ -138,13 +156,9 @@ class _Node:
         return OutcomeUnknown(f"{self.name}: {reason}; the change may have been made, so read before you try again", "outcome-unknown")
 
 
-def _reason(error: httpx.RequestError) -> str:
+def _reason(error: BaseException) -> str:
     """With asyncio, some errors have no text."""
-    return str(error) or type(error).__name__
-
-
-def _is_permission_error(error: BaseException | None) -> bool:
-    return error is not None and (isinstance(error, PermissionError) or _is_permission_error(error.__cause__ or error.__context__))
+    return str(error) or type(error.__cause__ or error).__name__
 
 
 @contextlib.contextmanager
@@ -177,7 +191,7 @@ def is_on_own_machine(endpoint: str) -> bool:
 class Connection:
     """The nodes of a client. Threads or tasks can share it."""
 
-    def __init__(self, runtime: Runtime, endpoints: Sequence[str], credential: str | None, tls: ssl.SSLContext, timeout: float) -> None:
+    def __init__(self, runtime: Runtime, endpoints: Sequence[str], credential: str | None, tls: MakeTls, timeout: float) -> None:
         if not endpoints:
             raise ValueError("there is no endpoint; name at least one node")
         self.runtime = runtime
@@ -211,7 +225,7 @@ class Connection:
         only._preferred = self._nodes[0]
         return only
 
-    async def send_repeatable(self, request: Request) -> httpx.Response:
+    async def send_repeatable(self, request: Request) -> Response:
         """Like `send`, for a change whose repetition does no harm. After a lost answer, it tries each other node once."""
         try:
             return await self.send(request)
@@ -222,11 +236,11 @@ class Connection:
                 return await self.send(request)
         raise unknown
 
-    async def send(self, request: Request) -> httpx.Response:
+    async def send(self, request: Request) -> Response:
         """Sends a request to the first node that answers. A change is sent only once, unless it certainly did not arrive."""
         return await self._send_to_any(request, [])
 
-    async def change(self, request: Request) -> httpx.Response:
+    async def change(self, request: Request) -> Response:
         """Sends a change until its outcome is known."""
         request = request.with_key()
         tried: list[_Node] = []
@@ -280,7 +294,7 @@ class Connection:
     def _has_answered(self) -> bool:
         return any(node.has_answered for node in self._nodes)
 
-    async def _send_to_any(self, request: Request, tried: list[_Node]) -> httpx.Response:
+    async def _send_to_any(self, request: Request, tried: list[_Node]) -> Response:
         node = self._preferred
         failures = []
         for _ in self._nodes:
@@ -296,7 +310,7 @@ class Connection:
         # A node that has answered knows more about the cause.
         raise min(failures, key=lambda failure: isinstance(failure, Unreachable))
 
-    async def _send_to(self, node: _Node, request: Request) -> httpx.Response:
+    async def _send_to(self, node: _Node, request: Request) -> Response:
         lifecycle = self.lifecycle
         abort = lifecycle.stop_flag() if request.wait else lifecycle.closed
         if abort.is_set():

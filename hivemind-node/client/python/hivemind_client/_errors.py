@@ -1,6 +1,6 @@
 """The errors of a client, and what they say about the effect of a request."""
 
-import httpx
+from ._http import Response
 
 
 class Error(Exception):
@@ -91,12 +91,12 @@ _BY_STATUS: dict[int, type[Error]] = {
 }
 
 
-def error_of(response: httpx.Response) -> Error | None:
+def error_of(response: Response) -> Error | None:
     """The error in a problem document. `None` if the response is from another server, such as a proxy."""
     try:
         problem = response.json()
         _, kind = problem["type"].split("urn:hivemind:problem:")
-        error = LostRecords if kind == "lost-records" else _BY_STATUS.get(response.status_code, Error)
+        error = LostRecords if kind == "lost-records" else _BY_STATUS.get(response.status, Error)
         return error(problem["detail"], kind, key=problem.get("subject"), revision=problem.get("revision"))
     except (ValueError, LookupError, TypeError, AttributeError):
         return None

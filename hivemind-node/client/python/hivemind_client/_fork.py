@@ -3,16 +3,13 @@
 import os
 import socket
 import weakref
-from asyncio.trsock import TransportSocket
 
-_SOCKETS: weakref.WeakKeyDictionary[object, socket.socket | TransportSocket] = weakref.WeakKeyDictionary()
+_SOCKETS: weakref.WeakKeyDictionary[object, socket.socket] = weakref.WeakKeyDictionary()
 
 
-def keep_from_children(owner: object, opened: object) -> None:
+def keep_from_children(owner: object, opened: socket.socket) -> None:
     """Notes a socket for as long as its owner lives."""
-    # The sockets of other event loops can still name a descriptor after they have closed it.
-    if isinstance(opened, socket.socket | TransportSocket):
-        _SOCKETS[owner] = opened
+    _SOCKETS[owner] = opened
 
 
 def _give_up_sockets() -> None:

@@ -14,7 +14,8 @@ import threading
 from contextvars import ContextVar
 
 from ._errors import closed_error
-from ._runtime import Action, Address, Flag, Pool, Runtime
+from ._http import Pool
+from ._runtime import Action, Address, Flag, Runtime
 
 
 class Purpose(enum.Enum):
@@ -86,7 +87,7 @@ class Lifecycle:
         return purpose is Purpose.CALL and any(use.purpose is Purpose.WORK for use in self.uses.copy())
 
     def pool(self, address: Address) -> Pool:
-        return self._pools.get(address) or self._pools.setdefault(address, self._runtime.pool(address))
+        return self._pools.get(address) or self._pools.setdefault(address, Pool(self._runtime, address))
 
     async def close(self, wait: float) -> None:
         self.closing.set()
@@ -113,7 +114,7 @@ class Lifecycle:
         for clean_up in self.clean_ups.copy():
             await clean_up()
         for pool in self._pools.copy().values():
-            await pool.close()
+            pool.close()
 
     def _own_uses(self) -> frozenset[Use]:
         return _SURROUNDING.get() & self.uses

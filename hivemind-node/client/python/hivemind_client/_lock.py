@@ -7,10 +7,9 @@ lock, it sends that request again to learn the token, and releases the lock.
 import contextlib
 import math
 import time
-import uuid
 from dataclasses import dataclass, replace
 
-from ._connection import RETRY_DELAY, WAIT, Connection, Request, duration, segment
+from ._connection import RETRY_DELAY, WAIT, Connection, Request, duration, random_id, segment
 from ._errors import Conflict, Error, LockHeld, LockLost, NotFound, OutcomeUnknown, Unavailable, closed_error
 from ._lifecycle import Purpose
 from ._runtime import Flag
@@ -67,7 +66,7 @@ class Lease:
         self._use = connection.use(Purpose.WORK)
         self._stop = connection.lifecycle.stop_flag()
         #: The id and the place in the line for the lock.
-        self._waiter = uuid.uuid4().hex
+        self._waiter = random_id()
         self._ticket: int | None = None
         #: The request on its way that may take the lock.
         self._taking: Request | None = None

@@ -54,7 +54,7 @@ class OwnEntry:
             raise error
 
     async def _create(self, request: Request) -> None:
-        self._revision = (await self._connection.outlast_restart(lambda: self._connection.change(request))).headers["ETag"]
+        self._revision = (await self._connection.outlast_restart(lambda: self._connection.change(request))).headers["etag"]
 
     async def _end_quietly(self) -> None:
         self._ending.set()
@@ -63,7 +63,7 @@ class OwnEntry:
 
     async def _undo(self, request: Request) -> None:
         with contextlib.suppress(Error):
-            self._revision = (await self._connection.send_repeatable(request)).headers["ETag"]
+            self._revision = (await self._connection.send_repeatable(request)).headers["etag"]
             await self._leave()
         self._share.abandon()
 
@@ -83,7 +83,7 @@ class OwnEntry:
 
     async def _renew(self) -> None:
         try:
-            self._revision = (await self._connection.send(self._request)).headers["ETag"]
+            self._revision = (await self._connection.send(self._request)).headers["etag"]
             self.renewal_error = None
         except Error as error:
             if self.renewal_error is None:

@@ -2,9 +2,9 @@
 
 Each rule of the package is written once, as a coroutine that awaits only other such coroutines and the methods of a `Runtime`:
 
-    Client      -> run() -+                           +-> BlockingRuntime: threads, http.client
+    Client      -> run() -+                           +-> BlockingRuntime: threads, sockets
                           +-> Calls, Lease, Worker... +
-    AsyncClient -> await -+                           +-> AsyncioRuntime: tasks, httpx
+    AsyncClient -> await -+                           +-> AsyncioRuntime: tasks, transports
 
 The methods of the blocking runtime block and never suspend. So `run` completes a coroutine in the caller's thread, without an event loop.
 
@@ -12,20 +12,14 @@ An *interruption* is a KeyboardInterrupt, a SystemExit, or the cancellation of a
 """
 
 import contextlib
-import ssl
 from collections.abc import Callable, Coroutine, Iterator
 from dataclasses import dataclass
-from typing import Any, Protocol
+from typing import TYPE_CHECKING, Any, Protocol
 
-import httpx
+if TYPE_CHECKING:
+    import ssl
 
 Action = Callable[[], Coroutine[Any, Any, None]]
-
-#: In seconds.
-CONNECT_TIMEOUT = 5.0
-#: A pool keeps this many connections, for this time. Those in use have no limit, so requests that wait cannot hold up a renewal.
-IDLE_CONNECTIONS = 20
-IDLE_SECONDS = 5.0
 
 
 class Flag:
@@ -62,25 +56,34 @@ def waking(wake: Callable[[], object], *flags: Flag) -> Iterator[None]:
 class Address:
     """How to connect to a node."""
 
-    url: httpx.URL
+    host: str
+    port: int
     socket_path: str | None
-    tls: ssl.SSLContext
+    tls: "ssl.SSLContext | None"
 
 
-class Pool(Protocol):
-    """The connections of one process to one node. They use no proxy of the environment, which would get the credential."""
+class Stream(Protocol):
+    """A connection. Its errors are `OSError`, and `TimeoutError` after `timeout` seconds without progress."""
 
-    async def send(self, request: httpx.Request, timeout: float, wait: float, abort: Flag) -> httpx.Response:
-        """Raises the errors of httpx. The answer may take `wait` longer than `timeout`. When `abort` is set, it fails at once."""
+    async def write(self, data: bytes, timeout: float) -> None: ...
 
-    async def close(self) -> None: ...
+    async def read(self, timeout: float) -> bytes:
+        """The next bytes. There are none at the end."""
+
+    def idle_descriptor(self) -> int | None:
+        """The descriptor of its socket. `None` if the stream is known to be of no more use."""
+
+    def abort(self) -> None:
+        """Ends a read or write that waits. Any thread can call it."""
+
+    def close(self) -> None: ...
 
 
 class Runtime(Protocol):
     #: Whether it can await a coroutine of the program.
     is_async: bool
 
-    def pool(self, address: Address) -> Pool: ...
+    async def connect(self, address: Address, timeout: float, abort: Flag) -> Stream: ...
 
     async def wait(self, seconds: float, *flags: Flag) -> bool:
         """Waits until one of the flags is set, or the time is over. Returns whether one is set."""

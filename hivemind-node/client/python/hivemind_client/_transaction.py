@@ -4,11 +4,10 @@ import base64
 import builtins
 from typing import Self
 
-import httpx
-
 from ._calls import Calls
 from ._connection import RESTART_WAIT, RETRY_DELAY, Request
 from ._errors import Conflict, Error, LockLost
+from ._http import Response
 from ._lock import BaseLock, Lease
 from ._records import Record, bytes_of, record_of
 
@@ -37,7 +36,7 @@ class BaseTransaction:
             raise refusal from None
         return [record_of(fields) for fields in response.json()["records"]]
 
-    async def _send(self, request: Request) -> httpx.Response:
+    async def _send(self, request: Request) -> Response:
         connection = self._calls.connection
         # A leader's loop expects only `LockLost`. So after an outage, the transaction either succeeds or finds its lock lost.
         wait = max([RESTART_WAIT, *(lease.remaining() + 2 * RETRY_DELAY for lease in self._leases)])

@@ -8,15 +8,13 @@ import contextlib
 import inspect
 import logging
 import time
-import uuid
 from collections.abc import Callable
 from dataclasses import replace
 from typing import NoReturn
 
-import httpx
-
-from ._connection import REPETITION, RETRY_DELAY, WAIT, Connection, Request, segment
+from ._connection import REPETITION, RETRY_DELAY, WAIT, Connection, Request, random_id, segment
 from ._errors import Closed, Error, NotFound, closed_error
+from ._http import Response
 from ._lifecycle import Purpose
 from ._records import Record, record_of
 from ._runtime import Flag
@@ -31,9 +29,9 @@ class Worker:
         self._runtime = connection.runtime
         self._lifecycle = connection.lifecycle
         self._region = region
-        self._consumers = f"/api/v1/streams/{segment(stream)}/consumers"
-        self._path = f"{self._consumers}/{segment(consumer)}"
-        self._reader = uuid.uuid4().hex
+        self._stream = f"/api/v1/streams/{segment(stream)}"
+        self._path = f"{self._stream}/consumers/{segment(consumer)}"
+        self._reader = random_id()
         #: The request on its way that may take a record.
         self._taking: Request | None = None
         #: The revision of the record in work.
@@ -95,10 +93,10 @@ class Worker:
             self._accept(await self._connection.send(self._post("fetch", {"max": 0}, WAIT)))
             if time.monotonic() - start < WAIT:
                 return
-            # A node that is cut off has no news either. There, this read fails, and the client goes to the next node.
-            await self._connection.send(Request("GET", self._consumers, {"region": self._region}))
+            # A node that is cut off has no news either. There, this empty read fails, and the client goes to the next node.
+            await self._connection.send(Request("GET", f"{self._stream}/records", {"region": self._region, "from": "new"}))
 
-    def _accept(self, response: httpx.Response) -> Record | None:
+    def _accept(self, response: Response) -> Record | None:
         """Notes the answer to a fetch."""
         fetched = response.json()
         self._has_gap |= fetched["gap"]
