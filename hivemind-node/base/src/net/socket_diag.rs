@@ -7,20 +7,20 @@ use std::io;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 
-use netlink_packet_core::{NLM_F_DUMP, NLM_F_REQUEST, NetlinkMessage, NetlinkPayload};
-use netlink_packet_sock_diag::SockDiagMessage;
-use netlink_packet_sock_diag::constants::{
-    AF_INET, AF_INET6, IPPROTO_TCP, TCP_ESTABLISHED, TCP_LISTEN,
+use netlink_packet_core::{
+    NLM_F_DUMP, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, NetlinkBuffer, Parseable as _, parse_i32,
 };
-use netlink_packet_sock_diag::inet::{
-    ExtensionFlags, InetRequest, InetResponseHeader, SocketId, StateFlags,
-};
+use netlink_packet_sock_diag::constants::{TCP_ESTABLISHED, TCP_LISTEN};
+use netlink_packet_sock_diag::inet::{InetResponseHeader, StateFlags};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with,
 };
 
 /// The kernel sends no larger datagram in a dump.
 const BUFFER_SIZE: usize = 32 << 10;
+/// The type of message that lists the sockets of IPv4 and IPv6 together. The newer type takes one
+/// family, so the kernel would scan its table twice.
+const TCPDIAG_GETSOCK: u16 = 18;
 
 /// A TCP socket. IPv4-mapped addresses are converted to IPv4.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,55 +114,59 @@ impl SocketDiag {
         is_selected: &dyn Fn(&TcpSocket) -> bool,
     ) -> io::Result<Vec<TcpSocket>> {
         let mut sockets = Vec::new();
-        for family in [AF_INET, AF_INET6] {
-            send(&self.socket, &request(family, states), SendFlags::empty())?;
-            let mut is_done = false;
-            while !is_done {
-                let (length, _) = recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
-                is_done = parse_datagram(&self.buffer[..length], |socket| {
-                    if is_selected(&socket) {
-                        sockets.push(socket);
-                    }
-                })?;
-            }
+        send(&self.socket, &request(states), SendFlags::empty())?;
+        let mut is_done = false;
+        while !is_done {
+            let (length, _) = recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
+            is_done = parse_datagram(&self.buffer[..length], |socket| {
+                if is_selected(&socket) {
+                    sockets.push(socket);
+                }
+            })?;
         }
         Ok(sockets)
     }
 }
 
-/// Asks for all TCP sockets of a family in these states.
-fn request(family: u8, states: &StateFlags) -> Vec<u8> {
-    let mut message = NetlinkMessage::from(SockDiagMessage::InetRequest(InetRequest {
-        family,
-        protocol: IPPROTO_TCP,
-        extensions: ExtensionFlags::empty(),
-        states: states.clone(),
-        // It is all zeros, which selects all sockets of either family.
-        socket_id: SocketId::new_v4(),
-    }));
-    message.header.flags = NLM_F_REQUEST | NLM_F_DUMP;
-    message.finalize();
-    let mut bytes = vec![0; message.buffer_len()];
-    message.serialize(&mut bytes);
+/// Asks for all TCP sockets in these states.
+fn request(states: &StateFlags) -> Vec<u8> {
+    // The header, and `struct inet_diag_req`, in which zeros select everything.
+    let mut bytes = [
+        &[0; 16][..],
+        &[0; 52],
+        &states.bits().to_ne_bytes(),
+        &[0; 4],
+    ]
+    .concat();
+    let length = bytes.len() as u32;
+    let mut message = NetlinkBuffer::new(&mut bytes);
+    message.set_length(length);
+    message.set_message_type(TCPDIAG_GETSOCK);
+    message.set_flags(NLM_F_REQUEST | NLM_F_DUMP);
     bytes
 }
 
 /// Passes the sockets in a datagram to `found`. Returns whether the datagram ends the list.
 fn parse_datagram(mut datagram: &[u8], mut found: impl FnMut(TcpSocket)) -> io::Result<bool> {
+    let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
     while !datagram.is_empty() {
-        let message = NetlinkMessage::deserialize(datagram)
-            .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-        match message.payload {
-            NetlinkPayload::InnerMessage(SockDiagMessage::InetResponse(response)) => {
-                found(TcpSocket::new(&response.header));
+        let message = NetlinkBuffer::new_checked(datagram).map_err(invalid)?;
+        let payload = message.payload();
+        match message.message_type() {
+            TCPDIAG_GETSOCK => {
+                let header = InetResponseHeader::parse(payload).map_err(invalid)?;
+                found(TcpSocket::new(&header));
             }
-            NetlinkPayload::Done(done) if done.code == 0 => return Ok(true),
-            // A failed dump must not look empty.
-            NetlinkPayload::Done(done) => return Err(io::Error::from_raw_os_error(-done.code)),
-            NetlinkPayload::Error(error) => return Err(error.to_io()),
+            NLMSG_DONE | NLMSG_ERROR => {
+                return match parse_i32(payload.get(..4).unwrap_or_default()).map_err(invalid)? {
+                    0 => Ok(true),
+                    // A failed dump must not look empty.
+                    code => Err(io::Error::from_raw_os_error(-code)),
+                };
+            }
             _ => {}
         }
-        let length = message.header.length.next_multiple_of(4) as usize;
+        let length = message.length().next_multiple_of(4) as usize;
         datagram = datagram.get(length..).unwrap_or_default();
     }
     Ok(false)
@@ -171,9 +175,6 @@ fn parse_datagram(mut datagram: &[u8], mut found: impl FnMut(TcpSocket)) -> io::
 #[cfg(test)]
 mod tests {
     use std::net::{TcpListener, TcpStream};
-
-    use netlink_packet_core::{NLMSG_DONE, NLMSG_ERROR};
-    use netlink_packet_sock_diag::constants::SOCK_DIAG_BY_FAMILY;
 
     use super::*;
 
@@ -223,7 +224,7 @@ mod tests {
         for kind in [NLMSG_DONE, NLMSG_ERROR] {
             assert_eq!(parse(&message(kind, -2)), Err(io::ErrorKind::NotFound));
         }
-        for datagram in [&message(SOCK_DIAG_BY_FAMILY, 0)[..], &[0; 16], &[0; 3]] {
+        for datagram in [&message(TCPDIAG_GETSOCK, 0)[..], &[0; 16], &[0; 3]] {
             assert_eq!(parse(datagram), Err(io::ErrorKind::InvalidData));
         }
     }

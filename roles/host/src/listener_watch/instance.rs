@@ -18,9 +18,10 @@ use tokio::time::Instant;
 use super::crashes::Crashes;
 use crate::health_checks::{CheckLink, QUICK_RESULTS};
 
-/// The time between two looks at a watched port. It leaves the rest of 0.1 s for publishing a
-/// crash. A look takes up to 0.3 ms of CPU time with 100 instances.
+/// The time between two looks at a port whose instance waits for a listener or a probe.
 const INTERVAL: Duration = Duration::from_millis(80);
+/// The same while it listens. A change of the listeners causes a look at once.
+const CALM_INTERVAL: Duration = Duration::from_secs(5);
 /// The delays between the looks at a port without a listener here, such as a NAT rule.
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(1));
 /// A crash and a failed repair are not yet a crash loop.
@@ -161,6 +162,9 @@ impl Instance {
             State::Listening => {}
         }
         self.sockets = sockets;
+        if matches!(self.state, State::Listening) {
+            self.next_look = now + CALM_INTERVAL;
+        }
         if matches!(self.state, State::Listening | State::Unwatched { .. }) {
             self.end_hint_after_hold(now);
         }

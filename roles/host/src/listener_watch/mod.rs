@@ -7,6 +7,7 @@
 //! The watch opens no connection. It covers an instance only if a listener on this machine has
 //! served its port while its checks passed. That leaves out other machines, UDP and NAT rules.
 
+mod change_alarm;
 mod crashes;
 mod instance;
 
@@ -21,8 +22,9 @@ use hivemind_sections::{HealthStatus, ServiceSelector};
 use hivemind_types::ids::NodeName;
 use hivemind_types::problem::ProblemKind;
 use hivemind_types::{ProblemSubject, Symptom};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout_at};
 
+use self::change_alarm::ChangeAlarm;
 use self::instance::{Checks, Instance, Sockets};
 use crate::health_checks::HealthChecks;
 
@@ -94,6 +96,8 @@ pub(crate) struct ListenerWatch {
     is_enabled: bool,
     /// `None` before the first look, and after an error.
     kernel: Option<SocketDiag>,
+    /// `None` while no instance is watched.
+    alarm: Option<ChangeAlarm>,
     /// Whether an error has been logged.
     has_warned: bool,
     candidates: BTreeMap<ServiceKey, Candidate>,
@@ -105,6 +109,7 @@ impl ListenerWatch {
             host,
             is_enabled,
             kernel: None,
+            alarm: None,
             has_warned: false,
             candidates: BTreeMap::new(),
         }
@@ -175,9 +180,13 @@ impl ListenerWatch {
     /// safe.
     pub(crate) async fn changed(&mut self) {
         loop {
-            match self.next_look() {
-                Some(due) => sleep_until(due).await,
-                None => pending().await,
+            match (self.next_look(), &self.alarm) {
+                (Some(due), Some(alarm)) => _ = timeout_at(due, alarm.rung()).await,
+                (Some(due), None) => sleep_until(due).await,
+                (None, _) => {
+                    self.alarm = None;
+                    pending().await
+                }
             }
             if self.look() {
                 return;
@@ -241,6 +250,20 @@ impl ListenerWatch {
             if candidate.instance.is_watched() || candidate.instance.next_look <= now {
                 has_changed |= candidate.update(&listeners, now);
             }
+        }
+        if !self
+            .candidates
+            .values()
+            .any(|own| own.instance.is_watched())
+        {
+            self.alarm = None;
+        } else if self.alarm.is_none() {
+            self.alarm = ChangeAlarm::start()
+                .inspect_err(|error| tracing::warn!(%error, "cannot watch the listening sockets"))
+                .ok();
+        }
+        if let Some(alarm) = &self.alarm {
+            alarm.set_known(&listeners);
         }
         has_changed
     }
