@@ -1,5 +1,8 @@
 //! The command line of `hivemind`: its commands and their help texts. The options of a command are
 //! beside its code.
+//!
+//! Only the selected command builds its options, which halves the time of a start. Clap then takes
+//! the doc comment of a type with options for the help of its command, so such types have none.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -73,20 +76,18 @@ Exit status:
 Example:
   hivemind init --name eu1")]
 pub struct Cli {
-    /// The selected subcommand.
     #[command(subcommand)]
-    pub subcommand: CliSubcommand,
-    /// How to connect to a node.
+    pub(crate) subcommand: CliSubcommand,
     #[command(flatten)]
-    pub server: ServerArgs,
+    pub(crate) server: ServerArgs,
     /// Print JSON instead of tables
     #[arg(long, global = true)]
-    pub json: bool,
+    pub(crate) json: bool,
 }
 
-/// The subcommands of `hivemind`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum CliSubcommand {
+#[command(defer = true)]
+pub(crate) enum CliSubcommand {
     /// Create a cluster, with this host as its first voter
     #[command(after_help = "Example:\n  hivemind init --name eu1 --address 192.0.2.1")]
     Init(InitArgs),
@@ -98,13 +99,11 @@ pub enum CliSubcommand {
     Join(JoinArgs),
     /// Import keys, services and tokens from Consul
     Import {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ImportSubcommand,
     },
     /// Switch from Consul's agents to hivemind, or switch back
     Consul {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ConsulSubcommand,
     },
@@ -124,20 +123,17 @@ pub enum CliSubcommand {
     /// Manage join tokens
     #[command(alias = "tokens")]
     Token {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: TokenSubcommand,
     },
     /// Manage credentials (API tokens) for the HTTP API
     #[command(alias = "credentials")]
     Credential {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: CredentialSubcommand,
     },
     /// Enable or disable access control for keys and streams
     Grants {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: GrantsSubcommand,
     },
@@ -146,7 +142,6 @@ pub enum CliSubcommand {
     Members(ListArgs),
     /// Show or remove a member, or change its permissions
     Member {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: MemberSubcommand,
     },
@@ -223,14 +218,12 @@ pub enum CliSubcommand {
     Routes {
         /// Only the routes that match this server name. Exit status 1 if there are none
         name: Option<String>,
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: Option<RoutesSubcommand>,
     },
     /// Show or enable automatic HTTPS certificates, such as those of Let's Encrypt
     #[command(after_help = "Example:\n  hivemind acme")]
     Acme {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: Option<AcmeSubcommand>,
     },
@@ -261,20 +254,17 @@ Example:
     Watch(WatchArgs),
     /// Show services, or register and drain those of this host
     Service {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ServiceSubcommand,
     },
     /// Read and change the configurations of applications in the registry
     #[command(alias = "apps")]
     App {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: AppSubcommand,
     },
     /// Read and change the services in the registry. `services` lists those of all sources
     Srv {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: SrvSubcommand,
     },
@@ -346,7 +336,6 @@ Example:
     },
     /// Manage sessions: leases that lock keys
     Session {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: SessionSubcommand,
         /// Region that has the records. Default: global
@@ -355,7 +344,6 @@ Example:
     },
     /// Read and write keys and their values
     Kv {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: KvSubcommand,
         /// Table to use instead of `kv`. `hivemind stream create NAME --table` creates one
@@ -368,7 +356,6 @@ Example:
     /// Create streams, and write and read their records
     #[command(alias = "streams")]
     Stream {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: StreamSubcommand,
         /// Region that has the records. Default: global
@@ -378,7 +365,6 @@ Example:
     /// Manage consumers: durable positions in streams, which several readers share
     #[command(alias = "consumers")]
     Consumer {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: ConsumerSubcommand,
         /// Region that has the records. Default: global
@@ -388,7 +374,6 @@ Example:
     /// Show the events queued on hosts, and retry or drop rejected ones
     #[command(alias = "queues")]
     Queue {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: QueueSubcommand,
     },
@@ -400,14 +385,12 @@ Example:
     /// Manage webhooks: HTTP requests about problems, or changes of an `app` or `srv`
     #[command(alias = "hooks")]
     Hook {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: HookSubcommand,
     },
     /// Manage regions: Raft groups with their own keys and streams
     #[command(alias = "regions")]
     Region {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: RegionSubcommand,
     },
@@ -427,7 +410,6 @@ Example:
     },
     /// Transfer leadership of the cluster or of a region
     Leader {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: LeaderSubcommand,
     },
@@ -467,7 +449,6 @@ Example:
     },
     /// Show or set how long ships may be offline
     Site {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: SiteSubcommand,
     },
@@ -479,7 +460,6 @@ Example:
     /// List the features of new versions, enable them, or hold them back
     #[command(alias = "feature")]
     Features {
-        /// The selected subcommand.
         #[command(subcommand)]
         subcommand: FeaturesSubcommand,
     },
@@ -579,8 +559,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn no_doc_comment_of_a_type_replaces_the_help_of_a_command() {
+        for mut command in Cli::command().get_subcommands().cloned() {
+            let help = |command: &clap::Command| {
+                [command.get_about(), command.get_long_about()].map(Option::<&_>::cloned)
+            };
+            let declared = help(&command);
+            command.build();
+            assert_eq!(help(&command), declared);
+        }
+    }
+
+    #[test]
     fn the_command_line_is_consistent_and_every_subcommand_has_an_example() {
-        let mut command = Cli::command();
+        let mut command = Cli::command().disable_help_subcommand(true);
+        command.build();
         command.clone().debug_assert();
         let mut stack: Vec<_> = command
             .get_subcommands_mut()

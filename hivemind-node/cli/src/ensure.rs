@@ -20,9 +20,9 @@ use crate::terminal::printer::Printer;
 /// How often a command plans again, because another client has changed the same thing.
 const MAX_CONFLICTS: usize = 3;
 
-/// The options of all commands that define something.
+// The options of all commands that define something.
 #[derive(Clone, Copy, Debug, Args)]
-pub struct EnsureArgs {
+pub(crate) struct EnsureArgs {
     /// Create it, or adjust the given options, and print `changed` or `unchanged`. Idempotent
     #[arg(id = "ensure", long = "ensure", help_heading = "Scripts")]
     pub(crate) is_on: bool,

@@ -63,8 +63,8 @@ pub fn main() -> ExitCode {
         Err(status) => return ExitCode::from(status),
     };
     let printer = Printer::new(cli.json);
-    let result = match tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(2)
+    // With more threads, each part of a response would wait for another one to wake up.
+    let result = match tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
     {
@@ -74,7 +74,7 @@ pub fn main() -> ExitCode {
             hivemind_runtime::shut_down_promptly(runtime);
             result
         }
-        Err(error) => Err(CliError::Refused(format!("cannot create threads: {error}"))),
+        Err(error) => Err(CliError::Refused(format!("cannot start: {error}"))),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,

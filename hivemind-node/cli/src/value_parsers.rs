@@ -38,7 +38,7 @@ pub(crate) fn parse_seconds(text: &str) -> Result<u32, DurationError> {
 
 /// A number of hosts, or a percentage of the selected ones.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Share {
+pub(crate) enum Share {
     /// At least 1.
     Count(u32),
     /// Above 0, and at most 100.

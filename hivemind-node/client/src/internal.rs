@@ -35,7 +35,8 @@ pub use crate::shared_reads::{ReadKey, SharedAnswer, SharedReads};
 pub use crate::transport::server::{ApiResponse, ConnectError, ExchangeError, SendError};
 #[cfg(feature = "http")]
 pub use crate::transport::{
-    endpoint::{Endpoint, EventSource, Limits, MAX_RESPONSE_BYTES, Response, ServerSentEvent},
+    endpoint::{Endpoint, Limits, MAX_RESPONSE_BYTES, Response},
+    event_source::{EventSource, ServerSentEvent},
     node_client::NodeClient,
     server_address::{NodeUrl, ServerAddress, read_ca_certificates},
     socket_owner::daemon_user_and_group,

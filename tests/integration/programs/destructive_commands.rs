@@ -130,6 +130,13 @@ const SPARE: [&str; 7] = [
     "credential create spare --right read",
 ];
 
+/// The command line of the CLI, with the options of all commands.
+pub(crate) fn command_line() -> Command {
+    let mut root = Cli::command().disable_help_subcommand(true);
+    root.build();
+    root
+}
+
 /// The names of all subcommands that can run, at any depth.
 pub(crate) fn commands_below(parent: &Command) -> Vec<String> {
     let mut names = Vec::new();
@@ -156,7 +163,7 @@ fn every_command_is_harmless_or_runs_against_a_healthy_cluster() {
         .chain(DESTRUCTIVE.iter().map(|(name, ..)| *name))
         .map(str::to_owned)
         .collect();
-    let all = BTreeSet::from_iter(commands_below(&Cli::command()));
+    let all = BTreeSet::from_iter(commands_below(&command_line()));
     let differing: Vec<&String> = all.symmetric_difference(&decided).collect();
     assert!(
         differing.is_empty(),

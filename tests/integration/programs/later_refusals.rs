@@ -6,16 +6,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{fs, thread};
 
-use clap::CommandFactory as _;
 use hivemind_api::model::{ApiErrorKind, LOST_RECORDS};
-use hivemind_cli::Cli;
 use hivemind_client::{ClientError, HttpClient, HttpSettings, NewRecord, StreamName, Subject};
 use hivemind_node::client::RegionClient;
 use hivemind_test_support::host::Host;
 use serde_json::Value;
 
 use crate::backup_files::tool;
-use crate::destructive_commands::{READS, commands_below};
+use crate::destructive_commands::{READS, command_line, commands_below};
 use crate::faulty_proxy::{FaultyProxy, problem, response};
 
 /// Creates what the commands need to reach their change.
@@ -116,7 +114,7 @@ impl LostChange {
 
 #[test]
 fn each_command_that_writes_is_in_a_list() {
-    let all = commands_below(&Cli::command());
+    let all = commands_below(&command_line());
     let name_of = |line: &str| {
         all.iter()
             .filter(|name| format!("{line} ").starts_with(&format!("{name} ")))

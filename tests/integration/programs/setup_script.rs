@@ -5,8 +5,6 @@ use std::fs;
 use std::process::Stdio;
 use std::sync::Arc;
 
-use clap::CommandFactory as _;
-use hivemind_cli::Cli;
 use hivemind_test_support::host::Host;
 use hivemind_test_support::time_limit::TimedChild as _;
 use hivemind_test_support::wait::until;
@@ -14,7 +12,7 @@ use serde_json::{Value, json};
 
 use self::Repetition::{Harmless, Refused, Warns};
 use crate::backup_files::tool;
-use crate::destructive_commands::commands_below;
+use crate::destructive_commands::{command_line, commands_below};
 use crate::faulty_proxy::FaultyProxy;
 
 /// What a command does without `--ensure`, if its name is taken.
@@ -106,7 +104,7 @@ fn repetition_of(host: &Host, line: &str) -> Repetition {
 
 #[test]
 fn each_command_that_creates_something_is_in_a_list() {
-    let root = Cli::command();
+    let root = command_line();
     let has_option = |name: &String| {
         let command = name
             .split(' ')

@@ -5,8 +5,10 @@ use std::iter::successors;
 use std::time::Duration;
 use std::{fs, io};
 
+use rustix::io::Errno;
 use rustix::process::{
-    Pid, Signal, WaitOptions, getpid, kill_process, set_child_subreaper, waitpid,
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, getpid, kill_process, set_child_subreaper,
+    waitid, waitpid,
 };
 use tokio::time::{sleep, timeout};
 
@@ -43,7 +45,7 @@ pub fn ignored_signals() -> Vec<i32> {
 pub async fn stop_all(limit: Duration) {
     terminate_all();
     let ended = async {
-        while !descendants(getpid()).is_empty() {
+        while !own_descendants().is_empty() {
             sleep(INTERVAL).await;
         }
     };
@@ -57,7 +59,7 @@ pub async fn stop_all(limit: Duration) {
 
 /// Sends a signal to all processes. Returns whether there was any.
 pub fn signal_all(signal: Signal) -> bool {
-    let processes = descendants(getpid());
+    let processes = own_descendants();
     for process in &processes {
         // Fails if it has ended.
         let _ = kill_process(*process, signal);
@@ -75,6 +77,15 @@ pub fn reap_orphans(child: Option<u32>) {
             // Fails if it was removed meanwhile.
             let _ = waitpid(Pid::from_raw(process), WaitOptions::NOHANG);
         }
+    }
+}
+
+/// Most commands leave no process behind. Then one system call replaces the list of all processes.
+fn own_descendants() -> Vec<Pid> {
+    let only_look = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    match waitid(WaitId::All, only_look) {
+        Err(Errno::CHILD) => Vec::new(),
+        _ => descendants(getpid()),
     }
 }
 

@@ -28,9 +28,8 @@ const ACTIVATION_TIMEOUT: Duration = Duration::from_secs(60);
 const MAX_SILENCE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Subcommands of `hivemind ca`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum CaSubcommand {
+pub(crate) enum CaSubcommand {
     /// List the trusted CAs
     #[command(after_help = "Example:\n  hivemind ca show")]
     Show,

@@ -16,9 +16,8 @@ use crate::terminal::printer::Printer;
 
 const FEATURES: &str = "/api/v1/features";
 
-/// Subcommands of `hivemind features`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum FeaturesSubcommand {
+pub(crate) enum FeaturesSubcommand {
     /// List the features, and the hosts that lack them
     #[command(after_help = "Example:\n  hivemind features list")]
     List,
@@ -52,9 +51,9 @@ pub enum FeaturesSubcommand {
     Release(FeatureChoice),
 }
 
-/// One feature, or all pending ones.
+// One feature, or all pending ones.
 #[derive(Clone, Debug, Args)]
-pub struct FeatureChoice {
+pub(crate) struct FeatureChoice {
     /// Name of the feature
     #[arg(value_parser = FeatureName::new, required_unless_present = "all")]
     name: Option<FeatureName>,

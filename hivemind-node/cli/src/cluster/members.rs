@@ -33,9 +33,8 @@ use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
-/// Subcommands of `hivemind member`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum MemberSubcommand {
+pub(crate) enum MemberSubcommand {
     /// List the members, and the hosts that have failed
     #[command(after_help = "Example:\n  hivemind member list")]
     List(ListArgs),
@@ -64,9 +63,8 @@ pub enum MemberSubcommand {
     Set(SetArgs),
 }
 
-/// Arguments of `hivemind member set`.
 #[derive(Clone, Debug, Args)]
-pub struct SetArgs {
+pub(crate) struct SetArgs {
     /// Host to change
     #[arg(value_parser = NodeName::new)]
     name: NodeName,
@@ -107,9 +105,8 @@ impl SetArgs {
     }
 }
 
-/// Arguments of `hivemind members`.
 #[derive(Clone, Debug, Args)]
-pub struct ListArgs {
+pub(crate) struct ListArgs {
     /// Also list all other admitted hosts that are not members now, and when they last were
     #[arg(long)]
     pub all: bool,

@@ -19,9 +19,9 @@ use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 
-/// The options of all commands that remove a host.
+// The options of all commands that remove a host.
 #[derive(Clone, Copy, Debug, Args)]
-pub struct RemovalArgs {
+pub(crate) struct RemovalArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,

@@ -14,9 +14,8 @@ use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/sites/away";
 
-/// The subcommands of `hivemind site`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum SiteSubcommand {
+pub(crate) enum SiteSubcommand {
     /// List the ships that may be offline, and for how long
     #[command(after_help = "Example:\n  hivemind site list")]
     List,

@@ -12,9 +12,9 @@ use crate::terminal::printer::Printer;
 
 const PATH: &str = "/api/v1/timing";
 
-/// The options of `hivemind timing`. Without any, it shows the times.
+// The options of `hivemind timing`. Without any, it shows the times.
 #[derive(Clone, Copy, Debug, Args)]
-pub struct TimingArgs {
+pub(crate) struct TimingArgs {
     /// Take an unresponsive host out of rotation after about this time: 1.5s to 5min; initially
     /// 2.5s
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]

@@ -1,6 +1,7 @@
 //! Reconnects to a node, and follows its event streams across lost connections.
 
 use std::cell::Cell;
+use std::iter::{from_fn, once};
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -143,13 +144,21 @@ pub(crate) async fn follow(
             };
             // The delays grow until a stream has an event.
             reconnection.is_reported = false;
-            while let Some(event) = stream.next().await {
-                if event.name == "lost" {
-                    printer.note(&client.parse_event::<LostEvent>(&event)?.reason);
-                } else if handle(&event)?.is_break() {
+            while let Some(first) = stream.next().await {
+                let handle_arrived = || {
+                    for event in once(first).chain(from_fn(|| stream.try_next())) {
+                        if event.name == "lost" {
+                            printer.note(&client.parse_event::<LostEvent>(&event)?.reason);
+                        } else if handle(&event)?.is_break() {
+                            return Ok(ControlFlow::Break(()));
+                        }
+                        after = Some(event.id);
+                    }
+                    Ok(ControlFlow::Continue(()))
+                };
+                if printer.in_one_write(handle_arrived)?.is_break() {
                     return Ok(());
                 }
-                after = Some(event.id);
                 reconnection.connected();
             }
             reconnection.wait_after_end().await?;

@@ -1,37 +1,27 @@
 //! Parses the JSON of a node, and makes its texts safe for a terminal.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use hivemind_core::printable::{Printable, is_control};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use serde_json::value::RawValue;
 
-/// Parses JSON, and stores the result. Code that takes this instead of a type parameter is compiled
-/// only once.
-type Parser<'a> = &'a mut (dyn FnMut(&[u8]) -> serde_json::Result<()> + Send);
-
-fn store_in<T: DeserializeOwned + Send>(
-    value: &mut Option<T>,
-) -> impl FnMut(&[u8]) -> serde_json::Result<()> + Send {
-    move |json| {
-        *value = Some(serde_json::from_slice(json)?);
-        Ok(())
-    }
-}
-
-pub(super) fn parse<T: DeserializeOwned + Send>(
-    json: &[u8],
-    keeps_controls: bool,
-) -> Result<T, String> {
-    let mut value = None;
-    parse_with(json, keeps_controls, &mut store_in(&mut value))?;
-    Ok(value.expect("the parser has succeeded"))
+/// Parses JSON from a node. Any member may have written the texts in it. Control characters are
+/// escaped for text output, so that they can neither forge lines nor control the terminal.
+pub(super) fn parse<T: DeserializeOwned>(json: &[u8], keeps_controls: bool) -> Result<T, String> {
+    let json = str::from_utf8(json).map_err(|error| error.to_string())?;
+    let json = if keeps_controls {
+        Cow::Borrowed(json)
+    } else {
+        escape_controls(json)
+    };
+    serde_json::from_slice(json.as_bytes()).map_err(|error| error.to_string())
 }
 
 /// Parses a list of the registry, entry by entry. One entry can have all the levels that the parser
 /// accepts, so the list around it must not count.
-pub(crate) fn parse_entries<T: DeserializeOwned + Send>(
+pub(crate) fn parse_entries<T: DeserializeOwned>(
     json: &[u8],
     keeps_controls: bool,
 ) -> Result<BTreeMap<String, T>, String> {
@@ -42,36 +32,69 @@ pub(crate) fn parse_entries<T: DeserializeOwned + Send>(
         .collect()
 }
 
-/// Parses JSON from a node. Any member may have written the texts in it. Control characters are
-/// escaped for text output, so that they can neither forge lines nor control the terminal.
-fn parse_with(json: &[u8], keeps_controls: bool, parser: Parser<'_>) -> Result<(), String> {
-    if keeps_controls {
-        return parser(json).map_err(|error| error.to_string());
+/// The same JSON, with each control character of its strings as [`Printable`] shows it.
+fn escape_controls(json: &str) -> Cow<'_, str> {
+    let mut escaped = String::new();
+    let mut rest = json;
+    while let Some(at) = rest.bytes().position(|byte| byte == b'\\' || byte > b'~') {
+        let (plain, tail) = rest.split_at(at);
+        let (written, character) = first_character(tail);
+        escaped.push_str(plain);
+        match character {
+            // The escape begins with a backslash, which JSON doubles.
+            Some(control) if is_control(control) => escaped += &format!("\\{}", Printable(control)),
+            _ => escaped.push_str(written),
+        }
+        rest = &tail[written.len()..];
     }
-    let mut value = serde_json::from_slice(json).map_err(|error| error.to_string())?;
-    escape_controls(&mut value);
-    // A position in the escaped text would mislead.
-    let without_position = |error: serde_json::Error| {
-        error
-            .to_string()
-            .replace(&format!(" at line 1 column {}", error.column()), "")
-    };
-    parser(value.to_string().as_bytes()).map_err(without_position)
+    if escaped.is_empty() {
+        Cow::Borrowed(json)
+    } else {
+        Cow::Owned(escaped + rest)
+    }
 }
 
-fn escape_controls(value: &mut Value) {
-    match value {
-        Value::String(text) if text.contains(is_control) => *text = Printable(&text).to_string(),
-        Value::Array(values) => values.iter_mut().for_each(escape_controls),
-        Value::Object(fields) => {
-            if fields.keys().any(|name| name.contains(is_control)) {
-                *fields = std::mem::take(fields)
-                    .into_iter()
-                    .map(|(name, value)| (Printable(&name).to_string(), value))
-                    .collect();
-            }
-            fields.values_mut().for_each(escape_controls);
+/// The start of a JSON string that stands for one character, and that character if it could be a
+/// control character.
+fn first_character(text: &str) -> (&str, Option<char>) {
+    let length = match text.as_bytes() {
+        [b'\\', b'u', ..] => 6,
+        [b'\\', ..] => 2,
+        _ => return (&text[..text.ceil_char_boundary(1)], text.chars().next()),
+    };
+    let escape = &text[..text.floor_char_boundary(length)];
+    let character = match &escape[1..] {
+        "b" => Some('\u{8}'),
+        "f" => Some('\u{c}'),
+        "n" => Some('\n'),
+        "r" => Some('\r'),
+        "t" => Some('\t'),
+        other => other
+            .strip_prefix('u')
+            .and_then(|digits| char::from_u32(u32::from_str_radix(digits, 16).ok()?)),
+    };
+    (escape, character)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_way_to_write_a_control_character_is_escaped_and_other_text_stays() {
+        let strings = [
+            r#""plain""#,
+            r#""\n\r\t\b\f\u001b\u009B\u202e""#,
+            "\"\u{7f}\u{9b}\u{202e}\"",
+            r#""\\n \\\n \\u001b \" \/ é \u00e9 😀 \ud83d\ude00""#,
+        ];
+        for json in strings {
+            let exact: String = parse(json.as_bytes(), true).unwrap();
+            let shown: String = parse(json.as_bytes(), false).unwrap();
+            assert_eq!(shown, Printable(exact).to_string());
         }
-        Value::String(_) | Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        for invalid in [r#""\"#, r#""\é""#, r#""\u00é€""#, r#""\ud83d""#] {
+            assert!(parse::<String>(invalid.as_bytes(), false).is_err());
+        }
     }
 }

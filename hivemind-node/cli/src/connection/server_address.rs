@@ -19,9 +19,9 @@ use crate::terminal::printer::Printer;
 /// The file in the data directory with the node's certificate and the CA certificates.
 const CERTIFICATE_FILE: &str = "certificate.pem";
 
-/// Options for the connection to a node.
+// Options for the connection to a node.
 #[derive(Clone, Debug, Args)]
-pub struct ServerArgs {
+pub(crate) struct ServerArgs {
     /// Settings file. `init` and `join` create it if it is missing; other commands connect to the
     /// Unix socket that it names
     #[arg(long, global = true, help_heading = "Connection", value_name = "FILE", default_value = DEFAULT_CONFIG)]

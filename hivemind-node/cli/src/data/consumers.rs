@@ -22,9 +22,8 @@ use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 use crate::time_options::note_utc;
 
-/// Subcommands of `hivemind consumer`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum ConsumerSubcommand {
+pub(crate) enum ConsumerSubcommand {
     /// Create a consumer. An existing one gets the given settings, and keeps its position
     #[command(after_help = "Example:\n  hivemind consumer create orders billing --filter 'eu.>'")]
     Create(ConsumerArgs),
@@ -92,9 +91,8 @@ pub enum ConsumerSubcommand {
     },
 }
 
-/// Arguments of `hivemind consumer create` and `hivemind consumer set`.
 #[derive(Clone, Debug, Args)]
-pub struct ConsumerArgs {
+pub(crate) struct ConsumerArgs {
     /// Stream
     #[arg(value_parser = StreamName::new)]
     pub stream: StreamName,

@@ -34,7 +34,7 @@ const PROBLEMS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What a hook reports: `problems`, `app/dm` or `srv/dm`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Resource(String);
+pub(crate) struct Resource(String);
 
 impl Resource {
     fn is_problems(&self) -> bool {
@@ -63,9 +63,8 @@ impl fmt::Display for Resource {
     }
 }
 
-/// The subcommands of `hivemind hook`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum HookSubcommand {
+pub(crate) enum HookSubcommand {
     /// List webhooks
     #[command(after_help = "Example:\n  hivemind hook list app/dm")]
     List {
@@ -121,9 +120,8 @@ pub enum HookSubcommand {
     },
 }
 
-/// Options of `hivemind hook create`.
 #[derive(Clone, Debug, Args)]
-pub struct HookAddArgs {
+pub(crate) struct HookAddArgs {
     /// What it reports: problems, app/NAME or srv/NAME
     pub resource: Resource,
     /// The name of the receiver. Each notification includes it. For problems, the default is the

@@ -42,9 +42,8 @@ const STOP_TIME: Duration = Duration::from_secs(5);
 /// The variable that has the fencing token.
 const TOKEN_VARIABLE: &str = "HIVEMIND_LOCK_TOKEN";
 
-/// Arguments of `hivemind lock`.
 #[derive(Clone, Debug, Args)]
-pub struct LockArgs {
+pub(crate) struct LockArgs {
     /// Name of the lock. The holder leads the service with this name
     #[arg(value_parser = LockName::new)]
     pub name: LockName,

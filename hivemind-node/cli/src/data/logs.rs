@@ -19,6 +19,7 @@ use crate::connection::event_follower::{until_answered, wait_for_node};
 use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::{Printer, printable_bytes};
+use crate::terminal::progress::ProgressCount;
 use crate::time_options::{note_utc, parse_since};
 
 /// The number of former messages before the new ones of `--follow`.
@@ -28,9 +29,8 @@ const SEARCH_STARTS: [&str; 4] = ["1min", "1h", "1d", "start"];
 /// The time between attempts while the node does not respond, or the stream does not exist.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Arguments of `hivemind logs`.
 #[derive(Clone, Debug, Args)]
-pub struct LogsArgs {
+pub(crate) struct LogsArgs {
     /// Only these hosts. `*` stands for any text, and `?` for one character
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub host: Vec<String>,
@@ -232,9 +232,11 @@ impl Log<'_> {
     }
 
     fn print(&self, entries: impl IntoIterator<Item = Entry>) -> Result<(), CliError> {
-        entries
-            .into_iter()
-            .try_for_each(|entry| self.printer.data(&entry, Entry::text))
+        self.printer.in_one_write(|| {
+            entries
+                .into_iter()
+                .try_for_each(|entry| self.printer.data(&entry, Entry::text))
+        })
     }
 
     /// Returns the position after the messages.
@@ -250,6 +252,7 @@ impl Log<'_> {
         };
         let mut position = String::new();
         let mut last = VecDeque::new();
+        let progress = ProgressCount::beside_output(|count| format!("found {count} messages"));
         for start in starts {
             position = start.to_owned();
             last = VecDeque::new();
@@ -257,6 +260,7 @@ impl Log<'_> {
             while has_more {
                 let entries;
                 (entries, has_more) = self.page(&mut position, "0s").await?;
+                progress.add(entries.len() as u64);
                 last.extend(entries);
                 match lines {
                     Some(lines) => drop(last.drain(..last.len().saturating_sub(lines))),

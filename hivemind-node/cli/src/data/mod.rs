@@ -11,6 +11,7 @@ mod record_output;
 pub(crate) mod regions;
 pub(crate) mod registry;
 pub(crate) mod sessions;
+mod stream_append;
 mod stream_limits;
 mod stream_watch;
 pub(crate) mod streams;

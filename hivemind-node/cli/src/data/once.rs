@@ -25,9 +25,8 @@ pub(crate) const FAILED: u8 = 255;
 /// The exit status after a lost race, without a command.
 const SKIPPED: u8 = 1;
 
-/// Arguments of `hivemind once`.
 #[derive(Clone, Debug, Args)]
-pub struct OnceArgs {
+pub(crate) struct OnceArgs {
     /// Key that the hosts race to create. Its value is the winner's host name
     #[arg(value_parser = Subject::new)]
     pub key: Subject,

@@ -13,9 +13,8 @@ use crate::system_clock::format_time;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, shortened};
 
-/// Subcommands of `hivemind queue`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum QueueSubcommand {
+pub(crate) enum QueueSubcommand {
     /// List the queue length that each host last reported
     #[command(after_help = "Example:\n  hivemind queue list")]
     List,
@@ -49,9 +48,9 @@ pub enum QueueSubcommand {
     },
 }
 
-/// Some of the events that are set aside.
+// Some of the events that are set aside.
 #[derive(Clone, Debug, Args)]
-pub struct EventSelection {
+pub(crate) struct EventSelection {
     /// Id of one event. Default: all
     id: Option<String>,
     /// Only the events for this stream

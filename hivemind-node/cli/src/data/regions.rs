@@ -35,9 +35,8 @@ const START_TIMEOUT: Duration = Duration::from_mins(1);
 /// The time between two requests about a new region.
 const READY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Subcommands of `hivemind region`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum RegionSubcommand {
+pub(crate) enum RegionSubcommand {
     /// Create a region. Hosts take part in it if `regions` in their settings has its name
     #[command(
         after_help = "Example:\n  hivemind region create eu\n  hivemind region create ledger --state-machine"

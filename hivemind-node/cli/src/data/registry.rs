@@ -25,9 +25,8 @@ use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, shortened};
 
-/// Subcommands of `hivemind app`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum AppSubcommand {
+pub(crate) enum AppSubcommand {
     /// Print the configuration of an application. With --json also its other fields. Exit status 1
     /// if it does not exist
     #[command(
@@ -73,9 +72,8 @@ pub enum AppSubcommand {
     },
 }
 
-/// Subcommands of `hivemind srv`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum SrvSubcommand {
+pub(crate) enum SrvSubcommand {
     /// Print what a host has registered, as JSON. Exit status 1 if it does not exist
     #[command(
         name = "show",
@@ -132,9 +130,9 @@ pub enum SrvSubcommand {
     },
 }
 
-/// The configuration of an application.
+// The configuration of an application.
 #[derive(Clone, Debug, Args)]
-pub struct AppArgs {
+pub(crate) struct AppArgs {
     /// Application
     #[arg(value_parser = EntryName::new)]
     name: EntryName,
@@ -143,9 +141,9 @@ pub struct AppArgs {
     value: String,
 }
 
-/// A host of a service.
+// A host of a service.
 #[derive(Clone, Debug, Args)]
-pub struct SrvArgs {
+pub(crate) struct SrvArgs {
     /// Service
     #[arg(value_parser = EntryName::new)]
     service: EntryName,

@@ -14,9 +14,8 @@ use crate::connection::pagination::fetch_all;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Subcommands of `hivemind session`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum SessionSubcommand {
+pub(crate) enum SessionSubcommand {
     /// List the sessions
     #[command(after_help = "Example:\n  hivemind session list")]
     List,

@@ -17,9 +17,9 @@ use crate::error::CliError;
 /// A record that reaches a new limit of age within so many seconds counts as deleted by it.
 const AGE_MARGIN_S: u64 = 30;
 
-/// The limits of a stream, for `hivemind stream create` and `hivemind stream set`.
+// The limits of a stream, for `hivemind stream create` and `hivemind stream set`.
 #[derive(Clone, Debug, Args)]
-pub struct StreamLimits {
+pub(crate) struct StreamLimits {
     /// Remove records after this time
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub keep: Option<Duration>,

@@ -1,23 +1,16 @@
 //! `hivemind stream`: creates streams, and writes and reads their records.
 
-use std::cell::Cell;
-
 use clap::Subcommand;
-use hivemind_api::model::{
-    Consumers, EventCount, KeptVersions, LogProtection, NewRecord, RecordBatch, Stream, StreamBody,
-    Streams, Written,
-};
+use hivemind_api::model::{Consumers, KeptVersions, LogProtection, Stream, StreamBody, Streams};
 use hivemind_api::text_table::table;
-use hivemind_client::internal::ApiRequest;
-use hivemind_client::internal::routes::{self, Route};
-use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
+use hivemind_client::internal::routes;
+use hivemind_core::regions::StreamName;
 use hivemind_core::size_text;
 use hivemind_daemon::settings_file::format_duration;
 use serde_json::json;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
 
 use super::consumers::consumer_table;
-use super::queue::events_text;
+use super::stream_append::{append, queue};
 use super::stream_limits::StreamLimits;
 use super::stream_watch::{self, StreamWatchArgs};
 use crate::connection::client::ApiClient;
@@ -26,17 +19,8 @@ use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
 
-/// The maximum number of lines in one request.
-const MAX_LINES: usize = 500;
-/// Each line has the subject in a request. So a request has fewer lines if their subjects would
-/// exceed this size.
-const SUBJECT_BYTES: usize = 256 << 10;
-/// Lines that have already arrived are sent together, up to this size. A longer line is sent alone.
-const BATCH_BYTES: usize = 32 << 10;
-
-/// Subcommands of `hivemind stream`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum StreamSubcommand {
+pub(crate) enum StreamSubcommand {
     /// Create a stream
     #[command(after_help = "Example:\n  hivemind stream create orders --keep 7d")]
     Create {
@@ -416,166 +400,4 @@ async fn delete(
     printer.result(&deleted, |stream| {
         format!("deleted {} with {} records\n", stream.name, stream.records)
     })
-}
-
-/// Writes each line of standard input as a record.
-async fn append(
-    client: &ApiClient,
-    stream: &StreamName,
-    subject: &str,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let records = routes::records(stream);
-    let write = async |lines: &[Vec<u8>]| {
-        client
-            .write::<Written>(request_for(&records, subject, lines))
-            .await
-            .map_err(mention_queue)
-    };
-    let (count, last) = send_input("written", subject, write).await?;
-    printer.result(
-        &json!({ "count": count, "revision": last.revision }),
-        |_| {
-            format!(
-                "wrote {count} {} to {stream}, revision {}\n",
-                if count == 1 { "record" } else { "records" },
-                last.revision
-            )
-        },
-    )
-}
-
-fn mention_queue(error: CliError) -> CliError {
-    let with_advice = |message| {
-        format!("{message}; with --queue, the node keeps records while the region does not answer")
-    };
-    match error {
-        CliError::NoAnswer(message) => CliError::NoAnswer(with_advice(message)),
-        CliError::ResultUnknown(message) => CliError::ResultUnknown(with_advice(message)),
-        error => error,
-    }
-}
-
-/// Queues each line of standard input as an event.
-async fn queue(
-    client: &ApiClient,
-    stream: &StreamName,
-    subject: &str,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let path = routes::queue(stream);
-    let has_answered = Cell::new(false);
-    let write = async |lines: &[Vec<u8>]| {
-        client
-            .write_across_restart::<EventCount>(
-                request_for(&path, subject, lines),
-                has_answered.replace(true),
-            )
-            .await
-    };
-    let (count, _) = send_input("queued", subject, write).await?;
-    printer.result(
-        &EventCount {
-            count: count as u64,
-        },
-        |_| format!("queued {} for {stream}\n", events_text(count as u64)),
-    )
-}
-
-/// Sends standard input in batches. Returns the number of lines, and the last response.
-async fn send_input<T>(
-    verb: &str,
-    subject: &str,
-    send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>,
-) -> Result<(usize, T), CliError> {
-    let mut input = LineReader(BufReader::with_capacity(BATCH_BYTES, tokio::io::stdin()));
-    let mut count = 0;
-    let mut last = None;
-    let max_lines = MAX_LINES.min(SUBJECT_BYTES / subject.len().max(1));
-    loop {
-        let explain = move |error: CliError| {
-            if count > 0 {
-                error.after(&format!(
-                    "the first {count} lines were {verb} before this error"
-                ))
-            } else {
-                error
-            }
-        };
-        let lines = input.next_batch(max_lines).await.map_err(explain)?;
-        if lines.is_empty() {
-            return last
-                .map(|last| (count, last))
-                .ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
-        }
-        last = Some(send(&lines).await.map_err(explain)?);
-        count += lines.len();
-    }
-}
-
-fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
-    match lines {
-        [line] => records
-            .clone()
-            .for_subject(subject)
-            .post()
-            .content("application/octet-stream", line.clone()),
-        _ => {
-            let record = |line: &Vec<u8>| {
-                let (text, base64) = match std::str::from_utf8(line) {
-                    Ok(text) => (Some(text.to_owned()), None),
-                    Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
-                };
-                NewRecord {
-                    subject: subject.to_owned(),
-                    text,
-                    base64,
-                    ..NewRecord::default()
-                }
-            };
-            records.clone().post().json(&RecordBatch {
-                records: lines.iter().map(record).collect(),
-            })
-        }
-    }
-}
-
-/// Reads lines from standard input.
-struct LineReader(BufReader<Stdin>);
-
-impl LineReader {
-    /// Waits for a line, and also returns those that have already arrived. Empty at the end.
-    async fn next_batch(&mut self, max_lines: usize) -> Result<Vec<Vec<u8>>, CliError> {
-        let mut lines = Vec::new();
-        while let Some(line) = self.next_line().await? {
-            let is_long = line.len() > BATCH_BYTES;
-            lines.push(line);
-            if is_long || lines.len() >= max_lines || !self.0.buffer().contains(&b'\n') {
-                break;
-            }
-        }
-        Ok(lines)
-    }
-
-    async fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
-        let mut line = Vec::new();
-        let read = (&mut self.0)
-            .take(MAX_BODY_BYTES as u64 + 1)
-            .read_until(b'\n', &mut line)
-            .await;
-        read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
-        if line.is_empty() {
-            return Ok(None);
-        }
-        if line.last() == Some(&b'\n') {
-            line.pop();
-        }
-        if line.len() > MAX_BODY_BYTES {
-            return Err(CliError::Refused(format!(
-                "a line is larger than {} KiB",
-                MAX_BODY_BYTES >> 10
-            )));
-        }
-        Ok(Some(line))
-    }
 }

@@ -58,9 +58,8 @@ use crate::terminal::printer::Printer;
 const DEFAULT_FOLDER: &str = "/etc/consul.d";
 const INCOMPLETE: &str = "the import is incomplete, and nothing is lost; when the cause is gone, the same command finishes it";
 
-/// Subcommands of `hivemind import`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum ImportSubcommand {
+pub(crate) enum ImportSubcommand {
     /// Plan, apply or verify a migration from a running Consul
     ///
     /// Run it once in each datacenter, and then with --host-only on each other host that has an
@@ -77,9 +76,8 @@ Example:
     Consul(ConsulArgs),
 }
 
-/// Arguments of `hivemind import consul`.
 #[derive(Clone, Debug, Args)]
-pub struct ConsulArgs {
+pub(crate) struct ConsulArgs {
     /// Directories and files of this host's agent, in JSON or HCL. Default: /etc/consul.d, if it
     /// exists
     #[arg(value_name = "PATH")]

@@ -11,9 +11,8 @@ use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
-/// Arguments of `hivemind region confirm-date`.
 #[derive(Clone, Debug, Args)]
-pub struct ConfirmDateArgs {
+pub(crate) struct ConfirmDateArgs {
     /// Region. Default: all
     #[arg(value_parser = RegionName::new)]
     name: Option<RegionName>,

@@ -26,9 +26,8 @@ const NO_COPY_OF_GLOBAL: &str = "this host has no replica of the region global, 
 pub(super) const SHIPS_WITHOUT_KEY: &str =
     "without the recovery key, these hosts of ships are locked out until a command runs on each";
 
-/// Arguments of `hivemind recover`.
 #[derive(Clone, Debug, Args)]
-pub struct RecoverArgs {
+pub(crate) struct RecoverArgs {
     /// File with the recovery key, which `hivemind init` printed. Default: ask for it
     #[arg(long, value_name = "FILE")]
     pub key_file: Option<PathBuf>,

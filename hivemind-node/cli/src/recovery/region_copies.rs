@@ -110,9 +110,8 @@ pub(crate) async fn delete(
     })
 }
 
-/// Arguments of `hivemind region recover`.
 #[derive(Clone, Debug, Args)]
-pub struct RecoverArgs {
+pub(crate) struct RecoverArgs {
     /// Region
     #[arg(value_parser = RegionName::new)]
     name: RegionName,

@@ -5,6 +5,7 @@ use std::path::Path;
 use hivemind_api::model::Region;
 use hivemind_api::rfc3339;
 use hivemind_core::RegionBackup;
+use hivemind_core::size_text;
 use hivemind_core::wire::region::RegionName;
 use hivemind_runtime::backup::BackupFile;
 use hivemind_runtime::head_for_upload;
@@ -17,6 +18,7 @@ use super::backup::summary::report_unconfirmed;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
+use crate::terminal::progress::ProgressCount;
 
 /// In Base64, this still fits in a request.
 const CHUNK_BYTES: usize = 700 << 10;
@@ -71,6 +73,9 @@ impl<'a> RegionUpload<'a> {
     pub(super) async fn restore(self, client: &ApiClient) -> Result<Region, CliError> {
         let route = format!("/api/v1/regions/{}/upload", self.name);
         let needed = self.head.backup.files();
+        let progress = ProgressCount::start(|bytes| {
+            format!("sent {} of the region", size_text::format(bytes))
+        });
         for (id, start) in self.records.offsets.clone() {
             if !needed.contains(&id) {
                 continue;
@@ -81,6 +86,7 @@ impl<'a> RegionUpload<'a> {
                     .read_at(&mut chunk, start + offset)
                     .map_err(|error| unusable(self.path, error))?;
                 send(client, &route, id.bytes, offset, &chunk).await?;
+                progress.add(chunk.len() as u64);
             }
         }
         let head = head_for_upload(&self.head);

@@ -49,9 +49,8 @@ const MAX_ASKED: usize = 64;
 /// The number of members to name before the confirmation.
 const MAX_NAMES: usize = 12;
 
-/// Arguments of `hivemind restore`.
 #[derive(Clone, Debug, Args)]
-pub struct RestoreArgs {
+pub(crate) struct RestoreArgs {
     /// The file that `hivemind backup` created, or `-` for standard input
     pub file: PathBuf,
     /// Name of this host. If a host in the backup has this name, this host replaces it. Default:

@@ -34,9 +34,8 @@ const CONSEQUENCES: &str = "Giving them up cannot be undone:
   - Locks, keys with a TTL and protection marks stay, with an empty value.
   - Readers of logs and consumers get a gap.";
 
-/// Arguments of `hivemind region salvage`.
 #[derive(Clone, Debug, Args)]
-pub struct SalvageArgs {
+pub(crate) struct SalvageArgs {
     /// Region
     #[arg(value_parser = RegionName::new)]
     name: RegionName,

@@ -23,9 +23,8 @@ use crate::connection::features::require_newest_feature;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The options of `hivemind releases`.
 #[derive(Clone, Debug, Args)]
-pub struct ReleasesArgs {
+pub(crate) struct ReleasesArgs {
     /// Name of the service
     #[arg(value_parser = parse_service)]
     pub service: String,
@@ -34,9 +33,8 @@ pub struct ReleasesArgs {
     pub current: bool,
 }
 
-/// The options of `hivemind rollback`.
 #[derive(Clone, Debug, Args)]
-pub struct RollbackArgs {
+pub(crate) struct RollbackArgs {
     /// Name of the service
     #[arg(value_parser = parse_service)]
     pub service: String,

@@ -26,9 +26,9 @@ use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
-/// The options of a command that repeats a run.
+// The options of a command that repeats a run.
 #[derive(Clone, Debug, Args)]
-pub struct RepeatArgs {
+pub(crate) struct RepeatArgs {
     /// Do not ask for confirmation
     #[arg(long)]
     pub yes: bool,

@@ -11,9 +11,8 @@ use crate::connection::features::has_newest_feature;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The options of `hivemind runs retry`.
 #[derive(Clone, Debug, Args)]
-pub struct RetryArgs {
+pub(crate) struct RetryArgs {
     /// Id of the run
     pub id: String,
     /// What a repeated command needs.

@@ -18,9 +18,9 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 use crate::time_options::milliseconds;
 
-/// The options of a rollout.
+// The options of a rollout.
 #[derive(Clone, Debug, Args)]
-pub struct RolloutArgs {
+pub(crate) struct RolloutArgs {
     /// Rolling deployment, one host of this service at a time: drain it, run the command, wait for
     /// a passing check, and resume. Stop at the first failure
     #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns", help_heading = "Rollout")]

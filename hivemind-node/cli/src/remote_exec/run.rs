@@ -38,9 +38,8 @@ const LONG_EXPIRY: Duration = Duration::from_hours(24);
 /// With a lower limit, the user has probably forgotten the unit.
 const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 
-/// The options of `hivemind run`.
 #[derive(Clone, Debug, Args)]
-pub struct RunArgs {
+pub(crate) struct RunArgs {
     /// Hosts by name. `*` stands for any text, and `?` for one character
     #[arg(
         long,
@@ -172,9 +171,9 @@ pub struct RunArgs {
     pub command: Vec<String>,
 }
 
-/// How long the CLI follows a run that it has sent.
+// How long the CLI follows a run that it has sent.
 #[derive(Clone, Debug, Args)]
-pub struct FollowArgs {
+pub(crate) struct FollowArgs {
     /// Print the id of the run, and do not wait for it
     #[arg(long, conflicts_with = "wait", help_heading = "Run")]
     pub detach: bool,

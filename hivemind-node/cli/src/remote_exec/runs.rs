@@ -24,11 +24,9 @@ use crate::connection::pagination::fetch_described;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// The options of `hivemind runs`.
 #[derive(Clone, Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
-pub struct RunsArgs {
-    /// The selected subcommand.
+pub(crate) struct RunsArgs {
     #[command(subcommand)]
     pub subcommand: Option<RunsSubcommand>,
     /// Which runs to list.
@@ -36,9 +34,8 @@ pub struct RunsArgs {
     pub list: ListArgs,
 }
 
-/// The options of `hivemind runs list`.
 #[derive(Clone, Debug, Args)]
-pub struct ListArgs {
+pub(crate) struct ListArgs {
     /// Only runs with a command whose subject matches, such as 'web1.command.>'
     #[arg(long, value_name = "FILTER", default_value = ">")]
     pub filter: String,
@@ -47,9 +44,8 @@ pub struct ListArgs {
     pub last: usize,
 }
 
-/// The subcommands of `hivemind runs`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum RunsSubcommand {
+pub(crate) enum RunsSubcommand {
     /// List the last runs
     #[command(after_help = "Example:\n  hivemind runs list")]
     List(ListArgs),

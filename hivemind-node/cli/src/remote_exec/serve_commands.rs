@@ -14,9 +14,8 @@ use hivemind_runtime::runs;
 
 use crate::error::CliError;
 
-/// The options of `hivemind serve-commands`.
 #[derive(Clone, Debug, Args)]
-pub struct ServeCommandsArgs {
+pub(crate) struct ServeCommandsArgs {
     /// File with the table `commands`, and `name` if that is not the host name of the machine. No
     /// other user may be able to change it
     #[arg(

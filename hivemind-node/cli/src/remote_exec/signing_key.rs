@@ -14,9 +14,9 @@ use crate::terminal::input::read_file;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::is_standard_output;
 
-/// Where the signing key is.
+// Where the signing key is.
 #[derive(Clone, Debug, Args)]
-pub struct SigningKeyArgs {
+pub(crate) struct SigningKeyArgs {
     /// File with the signing key. Default: ~/.config/hivemind/signing-key [env:
     /// HIVEMIND_SIGNING_KEY_FILE]
     #[arg(long, value_name = "FILE")]

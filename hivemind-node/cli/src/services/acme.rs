@@ -20,9 +20,8 @@ use crate::terminal::printer::{Printer, counted};
 
 const PATH: &str = "/api/v1/acme";
 
-/// Subcommands of `hivemind acme`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum AcmeSubcommand {
+pub(crate) enum AcmeSubcommand {
     /// Allow automatic certificates for domains, and for the names below them
     ///
     /// Repeat it to add domains. The options that you leave out then stay as they are, and the
@@ -52,9 +51,8 @@ pub enum AcmeSubcommand {
     Rotate,
 }
 
-/// The options of `hivemind acme enable`.
 #[derive(Clone, Debug, Args)]
-pub struct EnableArgs {
+pub(crate) struct EnableArgs {
     /// Domains to allow
     #[arg(value_name = "DOMAIN", required = true)]
     domains: Vec<String>,

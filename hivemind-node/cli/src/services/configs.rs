@@ -75,9 +75,8 @@ pub(crate) async fn show_config(
     })
 }
 
-/// Arguments of `hivemind services`.
 #[derive(Clone, Debug, Args)]
-pub struct ServicesArgs {
+pub(crate) struct ServicesArgs {
     /// Only the instances of this service. Exit status 1 if it has none
     pub name: Option<String>,
     /// With --json, add the hosts that have failed as `failed`, and their instances as `down`. The

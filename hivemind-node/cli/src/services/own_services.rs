@@ -24,10 +24,10 @@ use crate::value_parsers::{parse_meta, parse_seconds};
 const PATH: &str = "/api/v1/host/services";
 const INSTANCES: &str = "/api/v1/host/instances";
 
-/// Subcommands of `hivemind service`. Changes concern the host of the node that receives the
-/// request.
+// Subcommands of `hivemind service`. Changes concern the host of the node that receives the
+// request.
 #[derive(Clone, Debug, Subcommand)]
-pub enum ServiceSubcommand {
+pub(crate) enum ServiceSubcommand {
     /// List the services of all hosts
     #[command(after_help = "Example:\n  hivemind service list")]
     List(ServicesArgs),
@@ -110,10 +110,10 @@ Example:
     },
 }
 
-/// Selects services of this host.
+// Selects services of this host.
 #[derive(Clone, Debug, Args)]
 #[group(required = true, multiple = false)]
-pub struct ServiceChoice {
+pub(crate) struct ServiceChoice {
     /// Name of the service, or name and port: web:8080
     service: Option<ServiceSelector>,
     /// Id of one instance, instead of the name
@@ -148,9 +148,8 @@ impl fmt::Display for ServiceChoice {
     }
 }
 
-/// Arguments of `hivemind service create`.
 #[derive(Clone, Debug, Args)]
-pub struct ServiceArgs {
+pub(crate) struct ServiceArgs {
     /// Name of the service
     pub name: String,
     /// TCP port. Without it, the service is a worker: it needs a health check, and has no clients

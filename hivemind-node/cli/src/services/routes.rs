@@ -15,9 +15,8 @@ use crate::error::CliError;
 use crate::system_clock::format_time;
 use crate::terminal::printer::Printer;
 
-/// The subcommands of `hivemind routes`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum RoutesSubcommand {
+pub(crate) enum RoutesSubcommand {
     /// Open a path whose include has lost its last publisher
     ///
     /// Until then, the path gets the status 503. Afterwards, the other routes of the name serve it, without that include.

@@ -23,9 +23,8 @@ use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, counted};
 
-/// Arguments of `hivemind check`.
 #[derive(Clone, Debug, Args)]
-pub struct CheckArgs {
+pub(crate) struct CheckArgs {
     /// Host files, or directories of host files. Default: the directory in the settings file, and on a proxy the includes
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,

@@ -29,9 +29,8 @@ use crate::terminal::printer::Printer;
 /// The timeout for the first election. A single voter normally needs one or two seconds.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Arguments of `hivemind init`.
 #[derive(Clone, Debug, Args)]
-pub struct InitArgs {
+pub(crate) struct InitArgs {
     /// Name of this host. Default: the name in the settings, or the host name of the machine
     #[arg(long, value_parser = NodeName::new)]
     pub name: Option<NodeName>,

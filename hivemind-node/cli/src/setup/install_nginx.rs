@@ -9,9 +9,8 @@ use hivemind_daemon::roles::{
 
 use crate::error::CliError;
 
-/// Arguments of `hivemind install-nginx`.
 #[derive(Clone, Debug, Args)]
-pub struct InstallNginxArgs {
+pub(crate) struct InstallNginxArgs {
     /// Data directory of the daemon
     #[arg(long, value_name = "DIR", default_value = hivemind_daemon::settings_file::DEFAULT_DATA_DIR)]
     pub data_dir: PathBuf,

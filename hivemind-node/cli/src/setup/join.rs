@@ -26,9 +26,8 @@ use crate::terminal::printer::Printer;
 /// The time between two messages while no voter responds.
 const MESSAGE_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Arguments of `hivemind join`.
 #[derive(Clone, Debug, Args)]
-pub struct JoinArgs {
+pub(crate) struct JoinArgs {
     /// Join token, or `-` for standard input. Other users can see arguments: prefer `-` or
     /// --token-file
     #[arg(required_unless_present = "token_file")]

@@ -22,9 +22,9 @@ use hivemind_daemon::settings_file::{
 use crate::error::CliError;
 use crate::value_parsers::parse_peer_address;
 
-/// Settings of a new node. They must not contradict the settings files.
+// Settings of a new node. They must not contradict the settings files.
 #[derive(Clone, Debug, Args)]
-pub struct NewNodeArgs {
+pub(crate) struct NewNodeArgs {
     /// Directory for the node's data. Default: /var/lib/hivemind
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,

@@ -67,6 +67,9 @@ pub(super) fn has_unread(out: BorrowedFd<'_>) -> bool {
         }
         is_unread
     };
+    is_pipe(out) && (0..QUICK_READER.0).all(is_unread)
+}
+
+pub(super) fn is_pipe(out: BorrowedFd<'_>) -> bool {
     fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::Fifo)
-        && (0..QUICK_READER.0).all(is_unread)
 }

@@ -1,5 +1,6 @@
 //! Prints results to standard output, as tables or JSON, and messages to standard error.
 
+use std::cell::RefCell;
 use std::future::pending;
 use std::io::{self, IsTerminal as _};
 use std::os::fd::AsFd as _;
@@ -14,6 +15,11 @@ use tokio::net::unix::pipe::Sender;
 use super::pipe;
 use super::progress::{ProgressLine, erase_progress_line};
 use crate::error::CliError;
+
+thread_local! {
+    /// What waits for the end of [`Printer::in_one_write`].
+    static COLLECTED: RefCell<Option<Vec<u8>>> = const { RefCell::new(None) };
+}
 
 /// Prints results in the format that the user chose.
 pub(crate) struct Printer {
@@ -94,6 +100,18 @@ impl Printer {
         to_text: impl FnOnce(&T) -> String,
     ) -> Result<bool, CliError> {
         write_read_data(self.format(data, to_text)?)
+    }
+
+    /// Collects what `print` prints, and then writes it at once. A system call for each line would
+    /// take most of the time of a long list.
+    pub(crate) fn in_one_write<T>(
+        &self,
+        print: impl FnOnce() -> Result<T, CliError>,
+    ) -> Result<T, CliError> {
+        COLLECTED.set(Some(Vec::new()));
+        let result = print();
+        write_read_data(COLLECTED.take().unwrap_or_default())?;
+        result
     }
 
     /// Prints the content of a record: exactly, unless standard output is a terminal.
@@ -206,6 +224,10 @@ impl io::Write for WholeOutput {
 
 /// Writes lines to standard error, without control characters other than newlines.
 pub(crate) fn write_stderr(text: &str) {
+    // A message follows the lines before it. If they cannot be written, the next ones fail too.
+    if let Some(lines) = COLLECTED.with_borrow_mut(|lines| lines.as_mut().map(std::mem::take)) {
+        let _ = pipe::write_all(io::stdout().as_fd(), &lines);
+    }
     erase_progress_line();
     // A closed standard error is not worth a failure.
     let _ = pipe::write_all(io::stderr().as_fd(), printable_lines(text).as_bytes());
@@ -253,6 +275,9 @@ fn with_colors(line: &[u8]) -> String {
 }
 
 fn escaped(line: &[u8]) -> String {
+    if line.iter().all(|byte| matches!(byte, b' '..=b'~')) {
+        return String::from_utf8_lossy(line).into_owned();
+    }
     let chunk = |chunk: std::str::Utf8Chunk<'_>| {
         let parts: Vec<String> = chunk
             .valid()
@@ -322,7 +347,17 @@ fn write_read_data(text: impl AsRef<[u8]>) -> Result<bool, CliError> {
 /// Writes to standard output. A closed pipe is not an error: its reader has finished, and the
 /// result is `false`.
 fn write_stdout(text: impl AsRef<[u8]>) -> io::Result<bool> {
-    pipe::write_all(io::stdout().as_fd(), text.as_ref())
+    COLLECTED.with_borrow_mut(|collected| match collected {
+        Some(collected) => {
+            collected.extend_from_slice(text.as_ref());
+            Ok(true)
+        }
+        None if text.as_ref().is_empty() => Ok(true),
+        None => {
+            erase_progress_line();
+            pipe::write_all(io::stdout().as_fd(), text.as_ref())
+        }
+    })
 }
 
 #[cfg(test)]

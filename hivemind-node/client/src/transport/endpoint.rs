@@ -1,4 +1,4 @@
-//! Exchanges requests and responses with one node, and receives its event streams.
+//! Exchanges requests and responses with one node.
 
 use std::io;
 use std::time::Duration;
@@ -11,14 +11,13 @@ use hyper::body::Incoming;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::event_source::EventSource;
 use super::server::ExchangeError;
 use super::server_address::ServerAddress;
 use crate::request::ApiRequest;
 
 /// The maximum size of a usual response, and of an event: enough for a page of 1,000 configs.
 pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
-/// The timeout between two messages of an event stream. Nodes send a keep-alive every 10 s.
-const EVENT_STREAM_TIMEOUT: Duration = Duration::from_secs(30);
 /// [`Endpoint::send_patiently`] waits at most this much longer than its limits say.
 const MAX_EXTRA_TIME: Duration = Duration::from_mins(5);
 
@@ -275,63 +274,5 @@ impl Response<'_> {
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
         EventSource::new(self.body)
-    }
-}
-
-/// Receives server-sent events.
-pub struct EventSource {
-    body: Incoming,
-    buffer: Vec<u8>,
-}
-
-/// A server-sent event. An event that only updates the position has neither name nor data.
-pub struct ServerSentEvent {
-    /// The kind of the event.
-    pub name: String,
-    /// The position after it.
-    pub id: String,
-    /// Its content, as JSON.
-    pub data: String,
-}
-
-impl EventSource {
-    /// Reads the body of a response.
-    pub fn new(body: Incoming) -> Self {
-        EventSource {
-            body,
-            buffer: Vec::new(),
-        }
-    }
-
-    /// The next event. `None` if the stream ended, or the connection was lost.
-    pub async fn next(&mut self) -> Option<ServerSentEvent> {
-        loop {
-            if let Some(end) = self.buffer.windows(2).position(|pair| pair == b"\n\n") {
-                let block: Vec<u8> = self.buffer.drain(..end + 2).collect();
-                let block = String::from_utf8_lossy(&block).into_owned();
-                let field = |name: &str| {
-                    block
-                        .lines()
-                        .find_map(|line| line.strip_prefix(name))
-                        .map(str::to_owned)
-                };
-                if let Some(id) = field("id: ") {
-                    let [name, data] =
-                        ["event: ", "data: "].map(|name| field(name).unwrap_or_default());
-                    return Some(ServerSentEvent { name, id, data });
-                }
-                continue;
-            }
-            if self.buffer.len() > MAX_RESPONSE_BYTES {
-                return None;
-            }
-            let frame = timeout(EVENT_STREAM_TIMEOUT, self.body.frame())
-                .await
-                .ok()??
-                .ok()?;
-            if let Ok(data) = frame.into_data() {
-                self.buffer.extend_from_slice(&data);
-            }
-        }
     }
 }

@@ -3,6 +3,8 @@
 
 #[cfg(feature = "http")]
 pub(crate) mod endpoint;
+#[cfg(feature = "http")]
+pub(crate) mod event_source;
 mod failover;
 pub(crate) mod http_client;
 pub(crate) mod http_records;

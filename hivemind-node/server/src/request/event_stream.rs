@@ -1,5 +1,7 @@
 //! Writes streams of server-sent events (HTML standard, section 9.2).
 
+use std::fmt::Display;
+use std::io::Write as _;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,10 +24,12 @@ use crate::limits::response_budget::Reservation;
 use crate::state::{AppState, ShutdownSignal};
 
 /// Chunks that may wait for a slow client.
-const BUFFERED_CHUNKS: usize = 16;
+const BUFFERED_CHUNKS: usize = 4;
 /// The maximum size of a chunk. A larger event is split. The budget does not count the chunks that
 /// wait, and there may be 10,000 streams.
-const CHUNK_BYTES: usize = 1 << 10;
+const CHUNK_BYTES: usize = 4 << 10;
+/// Events are encoded until they have this size, and then sent together.
+const BATCH_BYTES: usize = 3 * CHUNK_BYTES;
 
 /// The stream must end: the client disconnected, its credential has ended, or the server stops.
 pub(crate) struct Closed;
@@ -66,16 +70,30 @@ impl EventStreamWriter {
         id: &str,
         data: &T,
     ) -> impl Future<Output = Result<(), Closed>> {
-        // serde_json writes one line, and a position has no line breaks either.
-        let mut event = format!("event: {name}\nid: {id}\ndata: ").into_bytes();
-        serde_json::to_writer(&mut event, data).expect("events are plain structs with string keys");
+        let mut event = Vec::new();
+        encode(&mut event, name, &id, data);
         self.send_encoded(event)
     }
 
-    async fn send_encoded(&self, mut event: Vec<u8>) -> Result<(), Closed> {
-        event.extend_from_slice(b"\n\n");
-        self.reservation.grow(event.len());
-        for chunk in event.chunks(CHUNK_BYTES) {
+    /// Sends events, each with its name, id and data. For a list, this takes far fewer system calls
+    /// than [`send`](Self::send).
+    pub(crate) async fn send_all<T: Serialize>(
+        &self,
+        events: impl IntoIterator<Item = (&str, impl Display, T)>,
+    ) -> Result<(), Closed> {
+        let mut batch = Vec::new();
+        for (name, id, data) in events {
+            encode(&mut batch, name, &id, &data);
+            if batch.len() >= BATCH_BYTES {
+                self.send_encoded(std::mem::take(&mut batch)).await?;
+            }
+        }
+        self.send_encoded(batch).await
+    }
+
+    async fn send_encoded(&self, events: Vec<u8>) -> Result<(), Closed> {
+        self.reservation.grow(events.len());
+        for chunk in events.chunks(CHUNK_BYTES) {
             self.send_chunk(Bytes::copy_from_slice(chunk)).await?;
         }
         Ok(())
@@ -161,6 +179,13 @@ impl EventStreamWriter {
             }
         }
     }
+}
+
+fn encode(out: &mut Vec<u8>, name: &str, id: &dyn Display, data: &impl Serialize) {
+    // serde_json writes one line, and a position has no line breaks either.
+    write!(out, "event: {name}\nid: {id}\ndata: ").expect("writing to memory cannot fail");
+    serde_json::to_writer(&mut *out, data).expect("events are plain structs with string keys");
+    out.extend_from_slice(b"\n\n");
 }
 
 /// Sends the events of one stream. It is boxed, so that all streams share the code of one task.

@@ -162,16 +162,15 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
         };
         changes.retain(|(key, ..)| key.starts_with(&kind.prefix));
         let rest = start.elapsed() * REST_FACTOR;
-        for change in &changes {
-            if let (_, Some(item), None) = change {
-                writer.send("removed", &id, item).await?;
+        let mut events = Vec::new();
+        for (_, before, after) in changes {
+            events.extend(after.map(|item| (kind.name, &id, item)));
+            if after.is_none() {
+                events.extend(before.map(|item| ("removed", &id, item)));
             }
         }
-        for change in changes {
-            if let (_, _, Some(item)) = change {
-                writer.send(kind.name, &id, item).await?;
-            }
-        }
+        events.sort_by_key(|(name, ..)| *name != "removed");
+        writer.send_all(events).await?;
         if was_complete.replace(complete) != Some(complete) {
             let count = kind.selected(&catalog).count() as u64;
             writer

@@ -25,9 +25,8 @@ use crate::error::CliError;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::is_standard_output;
 
-/// Subcommands of `hivemind credential`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum CredentialSubcommand {
+pub(crate) enum CredentialSubcommand {
     /// Create a credential and print its secret. It cannot be shown again
     #[command(
         after_help = "Example:\n  hivemind credential create prometheus --monitoring > credential\n  hivemind credential create shop \
@@ -84,9 +83,8 @@ pub enum CredentialSubcommand {
     },
 }
 
-/// Arguments of `hivemind credential create`.
 #[derive(Clone, Debug, Args)]
-pub struct CreateArgs {
+pub(crate) struct CreateArgs {
     /// Label for lists, logs and the records that it writes. Default: the access level, or the
     /// first grant
     #[arg(value_parser = Label::new)]
@@ -126,11 +124,11 @@ pub struct CreateArgs {
 
 /// The TTL of a credential in seconds. `None`: it does not expire.
 #[derive(Clone, Copy, Debug)]
-pub struct Ttl(Option<u64>);
+pub(crate) struct Ttl(Option<u64>);
 
-/// Changes of the grants of a credential or host.
+// Changes of the grants of a credential or host.
 #[derive(Clone, Debug, Args)]
-pub struct GrantChanges {
+pub(crate) struct GrantChanges {
     /// Add access to the records of a stream or table, such as 'write global/orders' or 'append
     /// global/engine/aurora'
     #[arg(long = "grant", value_name = "GRANT")]

@@ -13,9 +13,8 @@ use crate::terminal::printer::Printer;
 
 const EFFECT_OF_OFF: &str = "this lets every host and credential read, change and delete all records, including protected ones";
 
-/// Subcommands of `hivemind grants`.
 #[derive(Clone, Copy, Debug, Subcommand)]
-pub enum GrantsSubcommand {
+pub(crate) enum GrantsSubcommand {
     /// Show whether grants are enforced
     #[command(after_help = "Example:\n  hivemind grants show")]
     Show,

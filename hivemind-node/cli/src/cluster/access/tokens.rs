@@ -40,9 +40,8 @@ const DEFAULT_LABEL: &str = "join";
 /// One template serves a whole fleet.
 const DEFAULT_BOOTSTRAP_USES: u32 = 100;
 
-/// Subcommands of `hivemind token`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum TokenSubcommand {
+pub(crate) enum TokenSubcommand {
     /// Create a join token and print it. It cannot be shown again
     #[command(
         after_help = "Example:\n  hivemind token create --roles host --ttl 1h --uses 10\n  hivemind token create --ephemeral --ttl 90d --uses 100\n  hivemind token create --bootstrap 3"
@@ -68,9 +67,8 @@ pub enum TokenSubcommand {
     },
 }
 
-/// Arguments of `hivemind token create`.
 #[derive(Clone, Debug, Args)]
-pub struct TokenArgs {
+pub(crate) struct TokenArgs {
     /// Roles that nodes may have, separated by commas. Default: host and observer, or observer with
     /// --voter
     #[arg(long, value_name = "ROLE", value_delimiter = ',', value_parser = SectionKind::new)]

@@ -18,9 +18,8 @@ use crate::time_options::{note_utc, parse_since};
 /// The maximum number of entries in a page.
 const PAGE: usize = 1_000;
 
-/// Arguments of `hivemind timeline`.
 #[derive(Clone, Debug, Args)]
-pub struct TimelineArgs {
+pub(crate) struct TimelineArgs {
     /// Only what concerns this host
     #[arg(long, value_name = "NAME")]
     host: Option<String>,

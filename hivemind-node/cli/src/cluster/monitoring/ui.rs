@@ -46,9 +46,8 @@ const PASSED_ON: [&str; 7] = [
 /// No request of the API is larger.
 const MAX_BODY_BYTES: usize = 1 << 20;
 
-/// Arguments of `hivemind ui`.
 #[derive(Clone, Debug, Args)]
-pub struct UiArgs {
+pub(crate) struct UiArgs {
     /// Port on 127.0.0.1. Default: any free one
     #[arg(long)]
     port: Option<u16>,

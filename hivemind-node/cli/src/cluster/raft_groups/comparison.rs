@@ -29,9 +29,8 @@ const REPEAT_DELAY: Duration = Duration::from_secs(2);
 /// progress.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Arguments of `hivemind region verify`.
 #[derive(Clone, Debug, Args)]
-pub struct VerifyArgs {
+pub(crate) struct VerifyArgs {
     /// Region or state machine
     #[arg(value_parser = RegionName::new, default_value = RegionName::GLOBAL)]
     name: RegionName,

@@ -11,9 +11,8 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Subcommands of `hivemind leader`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum LeaderSubcommand {
+pub(crate) enum LeaderSubcommand {
     /// Transfer leadership to another voter
     #[command(
         after_help = "Example:\n  hivemind leader transfer eu2\n  hivemind leader transfer --region eu"

@@ -25,9 +25,8 @@ use crate::terminal::printer::Printer;
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 const CHANGE_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Subcommands of `hivemind voters`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum VotersSubcommand {
+pub(crate) enum VotersSubcommand {
     /// List the voters, and the members that an operator added or removed
     #[command(after_help = "Example:\n  hivemind voters list")]
     List,

@@ -15,6 +15,7 @@ use crate::data::kv::partial::PartialArgs;
 use crate::error::CliError;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::{Printer, counted};
+use crate::terminal::progress::ProgressCount;
 
 /// The maximum number of [`Neighbors`] that are kept for a note.
 const MAX_NEIGHBORS: usize = 10_000;
@@ -88,8 +89,10 @@ impl Table {
         mut visit: impl FnMut(String),
     ) -> Result<Option<LeftOut>, CliError> {
         let mut path = selection.clone();
+        let progress = ProgressCount::start(|count| format!("found {count} keys"));
         loop {
             let page: KeyPage = self.client.get_current_records(&path).await?;
+            progress.add(page.records.len() as u64);
             for record in page
                 .records
                 .iter()
@@ -202,6 +205,7 @@ impl Table {
             .await?;
         let request = selection.delete();
         let mut count = 0;
+        let progress = ProgressCount::start(|count| format!("deleted {count} keys"));
         let mut all = loop {
             let deleted: Result<DeletedKeys, _> = self.client.write(request.clone()).await;
             if deleted.is_err() && count > 0 {
@@ -209,6 +213,7 @@ impl Table {
             }
             let deleted = deleted?;
             count += deleted.count;
+            progress.add(deleted.count);
             if !deleted.more {
                 break deleted;
             }

@@ -39,10 +39,10 @@ use crate::data::kv::partial::PartialArgs;
 use crate::ensure::EnsureArgs;
 use crate::error::CliError;
 use crate::terminal::printer::{Printer, json_text, shortened};
+use crate::terminal::progress::ProgressCount;
 
-/// Subcommands of `hivemind kv`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum KvSubcommand {
+pub(crate) enum KvSubcommand {
     /// Set a key
     #[command(
         name = "set",
@@ -385,9 +385,11 @@ impl Table {
         mut format: impl FnMut(&mut KeyEntries) -> Result<String, CliError>,
     ) -> Result<(), CliError> {
         let path = resource.with("prefix", prefix);
+        let progress = ProgressCount::beside_output(|count| format!("read {count} keys"));
         let mut left_out = None;
         // A key can become protected between two pages.
         let mut checked = |mut page: KeyEntries| {
+            progress.add(page.records.len() as u64);
             // The output has only the keys.
             let of_page = page.left_out.take();
             if of_page != left_out {

@@ -6,9 +6,8 @@ use hivemind_client::internal::routes::Route;
 
 use crate::connection::client::with_parameter;
 
-/// The flag `--allow-partial`.
 #[derive(Clone, Copy, Debug, Args)]
-pub struct PartialArgs {
+pub(crate) struct PartialArgs {
     /// Skip the keys or entries for which you have no grant. By default, the command then fails
     #[arg(long = "allow-partial", id = "allow_partial")]
     pub is_allowed: bool,

@@ -28,6 +28,7 @@ use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::{Printer, counted, json_text};
 use crate::terminal::private_output::make_stdout_private;
+use crate::terminal::progress::ProgressCount;
 
 /// The maximum size of a file. It is read and checked as a whole, before anything is written.
 const MAX_FILE_BYTES: u64 = 1 << 30;
@@ -335,7 +336,9 @@ impl Table {
         self.refuse_log().await?;
         let is_key = |key: &&ImportedKey| !key.record.subject.starts_with(PROTECTED);
         let count = keys.iter().filter(is_key).count();
+        let comparing = printer.progress(format!("comparing {count} keys with the table"));
         let renewals = self.drop_unchanged(&mut keys).await?;
+        drop(comparing);
         let protected = self.put_marks_first(&mut keys, printer).await?;
         let changed = keys.iter().filter(is_key).count();
         let batches = in_batches(keys);
@@ -348,6 +351,8 @@ impl Table {
             )));
         }
         let mut written = 0;
+        let all = changed + renewals.len();
+        let progress = ProgressCount::start(move |done| format!("imported {done} of {all} keys"));
         for batch in batches {
             let done = format!(
                 "the first {written} of {changed} keys were imported before this error; the \
@@ -362,11 +367,13 @@ impl Table {
                 }
             })?;
             written += keys;
+            progress.add(keys as u64);
         }
         for renewal in renewals {
             self.renew_imported(renewal).await.map_err(|error| {
                 error.after("some keys were imported; the import can be retried")
             })?;
+            progress.add(1);
         }
         let unchanged = count - changed;
         if unchanged > 0 {

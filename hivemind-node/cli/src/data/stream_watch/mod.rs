@@ -25,9 +25,8 @@ use crate::stop_signals::StopSignals;
 use crate::terminal::printer::Printer;
 use crate::time_options::note_utc;
 
-/// Arguments of `hivemind stream watch`.
 #[derive(Clone, Debug, Args)]
-pub struct StreamWatchArgs {
+pub(crate) struct StreamWatchArgs {
     /// Stream
     #[arg(value_parser = StreamName::new)]
     pub stream: StreamName,

@@ -15,7 +15,7 @@ use crate::stop_signals::{Stop, StopSignals};
 use crate::terminal::printer::Printer;
 
 /// The maximum number of records in one request.
-const MAX_FETCH: u16 = 100;
+const MAX_FETCH: u16 = 256;
 /// The records of one request should be printed within this time. Other readers cannot have them
 /// meanwhile.
 const BATCH_TIME: Duration = Duration::from_millis(250);

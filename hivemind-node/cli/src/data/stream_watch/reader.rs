@@ -1,6 +1,6 @@
 //! One reader of a consumer: it fetches records, keeps them while it works, and settles them.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::future::poll_fn;
 use std::pin::Pin;
@@ -27,7 +27,9 @@ const MAX_SETTLED: usize = 1_000;
 /// How long a reader that ends tries to send its last results.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
 
-type Taking = Pin<Box<dyn Future<Output = Result<Fetched, CliError>>>>;
+type Results = Vec<(u64, Settlement)>;
+/// After an error, it returns the results that it has carried.
+type Taking = Pin<Box<dyn Future<Output = Result<Fetched, (CliError, Results)>>>>;
 
 pub(super) struct Reader<'a> {
     client: &'a ApiClient,
@@ -40,7 +42,9 @@ pub(super) struct Reader<'a> {
     /// The records that this reader has, and has not settled.
     held: RefCell<BTreeSet<u64>>,
     /// Results that the node does not know yet.
-    settled: RefCell<Vec<(u64, Settlement)>>,
+    settled: RefCell<Results>,
+    /// Whether a request of their own has the first ones of them.
+    is_reporting: Cell<bool>,
     has_settled: Notify,
     /// The request that takes records. It outlives a cancelled fetch, because its records must be
     /// returned.
@@ -65,6 +69,7 @@ impl<'a> Reader<'a> {
             ack_timeout,
             held: RefCell::default(),
             settled: RefCell::default(),
+            is_reporting: Cell::new(false),
             has_settled: Notify::new(),
             taking: RefCell::default(),
         }
@@ -74,9 +79,11 @@ impl<'a> Reader<'a> {
     /// the records on their way.
     pub(super) async fn fetch(&self, max: u16) -> Result<Vec<DeliveredRecord>, CliError> {
         loop {
-            // Results travel in their own requests. If taking overtook them, the subject would
-            // still be blocked, and the consumer would track all its later records as pending.
-            self.wait().await?;
+            // If taking overtook results, their subjects would still be blocked, and the consumer
+            // would track all later records of these as pending. A busy reader sends both together.
+            if !self.can_carry_results() {
+                self.wait().await?;
+            }
             let records = until_answered(self.client, self.printer, RETRY_DELAYS, async || {
                 self.take(max).await
             })
@@ -87,18 +94,35 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn fetch_body(&self, max: u16) -> FetchBody {
-        FetchBody {
+    fn can_carry_results(&self) -> bool {
+        !self.is_reporting.get() && (1..=MAX_SETTLED).contains(&self.settled.borrow().len())
+    }
+
+    fn fetch_body(&self, max: u16, results: &[(u64, Settlement)]) -> FetchBody {
+        let mut body = FetchBody {
             max: Some(max),
             reader: Some(self.id.clone()),
             ..FetchBody::default()
+        };
+        for &(revision, settlement) in results {
+            match settlement {
+                Settlement::Done => body.done.push(revision),
+                Settlement::Returned => body.returned.push(revision),
+                Settlement::Failed { retry_after_ms } => {
+                    body.failed.push(revision);
+                    body.retry_after_s = body
+                        .retry_after_s
+                        .max(u32::try_from(retry_after_ms / 1000).ok());
+                }
+            }
         }
+        body
     }
 
     /// Waits until there may be records, and takes none.
     async fn wait(&self) -> Result<(), CliError> {
         let path = routes::fetch(self.stream, self.consumer).with("wait", duration_parameter(WAIT));
-        let body = self.fetch_body(0);
+        let body = self.fetch_body(0, &[]);
         loop {
             let start = Instant::now();
             let answer: Fetched =
@@ -118,9 +142,15 @@ impl<'a> Reader<'a> {
         if !self.is_taking() {
             let client = self.client.clone();
             let path = routes::fetch(self.stream, self.consumer);
-            let body = self.fetch_body(max);
+            let results = if self.can_carry_results() {
+                self.settled.take()
+            } else {
+                Results::new()
+            };
+            let body = self.fetch_body(max, &results);
             *self.taking.borrow_mut() = Some(Box::pin(async move {
-                client.post::<Fetched>(&path, &body).await
+                let answer = client.post::<Fetched>(&path, &body).await;
+                answer.map_err(|error| (error, results))
             }));
         }
         let answer = poll_fn(|context| {
@@ -133,7 +163,11 @@ impl<'a> Reader<'a> {
         })
         .await;
         *self.taking.borrow_mut() = None;
-        let Fetched { mut records, gap } = answer?;
+        let Fetched { mut records, gap } = answer.map_err(|(error, results)| {
+            self.settled.borrow_mut().extend(results);
+            self.has_settled.notify_one();
+            error
+        })?;
         self.note_gap(gap);
         // After an outage, a record can come again while this reader still has it.
         records.retain(|delivered| self.held.borrow_mut().insert(delivered.record.revision));
@@ -218,24 +252,13 @@ impl<'a> Reader<'a> {
 
     async fn send_results(&self) -> Result<(), CliError> {
         while !self.settled.borrow().is_empty() {
-            let mut body = self.fetch_body(0);
             let count = self.settled.borrow().len().min(MAX_SETTLED);
-            for &(revision, settlement) in &self.settled.borrow()[..count] {
-                match settlement {
-                    Settlement::Done => body.done.push(revision),
-                    Settlement::Returned => body.returned.push(revision),
-                    Settlement::Failed { retry_after_ms } => {
-                        body.failed.push(revision);
-                        body.retry_after_s = body
-                            .retry_after_s
-                            .max(u32::try_from(retry_after_ms / 1000).ok());
-                    }
-                }
-            }
-            let answer: Fetched = self
-                .client
-                .post(&routes::fetch(self.stream, self.consumer), &body)
-                .await?;
+            let body = self.fetch_body(0, &self.settled.borrow()[..count]);
+            let path = routes::fetch(self.stream, self.consumer);
+            self.is_reporting.set(true);
+            let answer = self.client.post::<Fetched>(&path, &body).await;
+            self.is_reporting.set(false);
+            let answer = answer?;
             self.settled.borrow_mut().drain(..count);
             self.note_gap(answer.gap);
         }

@@ -33,7 +33,7 @@ const WHILE_LIMITED: Backoff = Backoff::new(Duration::from_millis(100), Duration
 pub(crate) const TOKEN_ADVICE: &str = "pass a token with the policy global-management, in --consul-token-file or CONSUL_HTTP_TOKEN; an import with \
      --host-only needs none; nothing was changed";
 
-/// Options for the connection to Consul.
+// Options for the connection to Consul.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ConnectionArgs {
     /// HTTP API of this host's agent: HOST:PORT, https://HOST:PORT or unix://PATH. Default:

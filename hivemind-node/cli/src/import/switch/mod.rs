@@ -18,9 +18,8 @@ use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-/// Subcommands of `hivemind consul`.
 #[derive(Clone, Debug, Subcommand)]
-pub enum ConsulSubcommand {
+pub(crate) enum ConsulSubcommand {
     /// Show whether Consul or hivemind listens on Consul's ports on each host
     #[command(after_help = "Example:\n  hivemind consul status")]
     Status,

@@ -31,9 +31,8 @@ const PARALLEL_REQUESTS: usize = 32;
 /// The number of names that a message lists.
 const MAX_NAMES: usize = 8;
 
-/// Arguments of `hivemind consul switch` and `hivemind consul back`.
 #[derive(Clone, Debug, Args)]
-pub struct SwitchArgs {
+pub(crate) struct SwitchArgs {
     /// Only the hosts of this site. Can be repeated. Default: the whole cluster
     #[arg(long, value_name = "NAME")]
     site: Vec<SiteName>,

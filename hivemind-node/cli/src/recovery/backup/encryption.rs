@@ -44,7 +44,7 @@ pub(super) fn is_armored(beginning: &[u8]) -> bool {
     beginning.starts_with(ARMOR_MAGIC)
 }
 
-/// How to encrypt a new backup.
+// How to encrypt a new backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(super) struct EncryptionArgs {
     /// Encrypt the file for this public key of age, which `age-keygen` prints; repeatable
@@ -89,9 +89,9 @@ impl EncryptionArgs {
     }
 }
 
-/// How to open an encrypted backup.
+// How to open an encrypted backup.
 #[derive(Clone, Debug, Args)]
-pub struct DecryptionArgs {
+pub(crate) struct DecryptionArgs {
     /// File with the secret key for an encrypted backup, as `age-keygen` writes it; repeatable
     #[arg(long = "identity-file", alias = "identity", value_name = "FILE")]
     identity_files: Vec<PathBuf>,

@@ -40,9 +40,8 @@ use crate::terminal::input::read_passphrase;
 use crate::terminal::printer::Printer;
 use crate::value_parsers::{is_standard_output, parse_copy_id};
 
-/// Arguments of `hivemind backup`.
 #[derive(Clone, Debug, Args)]
-pub struct BackupArgs {
+pub(crate) struct BackupArgs {
     #[command(subcommand)]
     subcommand: Option<BackupSubcommand>,
     #[command(flatten)]

@@ -25,7 +25,6 @@ use crate::terminal::printer::{Printer, counted};
 /// The maximum number of keys that an error lists.
 const MAX_LISTED_KEYS: usize = 20;
 
-/// Arguments of `hivemind backup verify`.
 #[derive(Clone, Debug, Args)]
 pub(super) struct VerifyArgs {
     /// The file that `hivemind backup` created, or `-` for standard input

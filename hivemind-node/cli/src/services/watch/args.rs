@@ -9,9 +9,8 @@ use hivemind_core::duration_text::parse as parse_duration;
 use super::source::Source;
 use crate::data::kv::partial::PartialArgs;
 
-/// Arguments of `hivemind watch`.
 #[derive(Clone, Debug, Args)]
-pub struct WatchArgs {
+pub(crate) struct WatchArgs {
     /// What to watch: services, services/NAME, members, kv/PREFIX, app/NAME or srv/NAME. A template
     /// needs none
     #[arg(value_name = "LIST", required_unless_present = "template")]

@@ -23,7 +23,7 @@ const MARKS: &str = ".protected/";
 
 /// A list or object of the HTTP API that changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Source {
+pub(crate) enum Source {
     /// The instances of services.
     Services,
     /// The instances of the service with this label.

@@ -332,10 +332,8 @@ impl Follower {
             self.writer.send("gap", &gap.until, &gap).await?;
             sent = None;
         }
-        for record in &records.records {
-            self.send_record(record, record.revision).await?;
-            sent = Some(record.revision);
-        }
+        self.send_records(records, |record| record.revision).await?;
+        let sent = records.records.last().map(|last| last.revision).or(sent);
         // Other records have moved the position, or the stream has just begun.
         if sent.is_none_or(|sent| sent < records.through) {
             self.writer
@@ -345,21 +343,24 @@ impl Follower {
         Ok(())
     }
 
-    async fn send_record(&mut self, record: &Record, id: Revision) -> Result<(), Closed> {
+    async fn send_records(
+        &mut self,
+        page: &Records,
+        id_of: fn(&Record) -> Revision,
+    ) -> Result<(), Closed> {
         if let Some(count) = &mut self.unsynced {
-            *count += 1;
+            *count += page.records.len() as u64;
         }
-        self.writer
-            .send(
-                if record.is_deletion {
-                    "removed"
-                } else {
-                    "record"
-                },
-                &id.to_string(),
-                &record_json(record),
-            )
-            .await
+        let events = (0..page.records.len()).map(|index| {
+            let record = &page.records[index];
+            let name = if record.is_deletion {
+                "removed"
+            } else {
+                "record"
+            };
+            (name, id_of(record), record_json(record))
+        });
+        self.writer.send_all(events).await
     }
 
     /// Sends the keys of a table as they were at the revision `position`. What has changed since
@@ -386,10 +387,8 @@ impl Follower {
             let consistency = self.cursor.consistency();
             let error = match self.read(true).await?.map(|page| self.cursor.advance(page)) {
                 Ok(Some(page)) => {
-                    for record in &page.records {
-                        // A client that disconnects before the end of the list starts again.
-                        self.send_record(record, start).await?;
-                    }
+                    // A client that disconnects before the end of the list starts again.
+                    self.send_records(&page, |_| Revision(0)).await?;
                     continue;
                 }
                 // The page is too old. The cursor now asks a quorum, which needs no pause the first

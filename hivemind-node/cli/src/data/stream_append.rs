@@ -1,0 +1,218 @@
+//! `hivemind stream append`: sends the lines of standard input as records.
+
+use std::cell::Cell;
+use std::io::IsTerminal as _;
+
+use hivemind_api::model::{EventCount, NewRecord, RecordBatch, Written};
+use hivemind_client::internal::ApiRequest;
+use hivemind_client::internal::routes::{self, Route};
+use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
+use serde_json::json;
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
+
+use super::queue::events_text;
+use crate::connection::client::ApiClient;
+use crate::error::CliError;
+use crate::terminal::printer::{Printer, counted};
+use crate::terminal::progress::ProgressCount;
+
+/// The maximum number of records in one request.
+const MAX_LINES: usize = 1_000;
+/// Lines that have already arrived are sent together, up to this size of their JSON. A longer line
+/// is sent alone.
+const BATCH_BYTES: usize = 256 << 10;
+/// The input that can arrive during a request. Linux lets each user have a pipe of this size.
+const BUFFER_BYTES: usize = 1 << 20;
+
+/// Writes each line of standard input as a record.
+pub(super) async fn append(
+    client: &ApiClient,
+    stream: &StreamName,
+    subject: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let records = routes::records(stream);
+    let write = async |lines: &[Vec<u8>]| {
+        client
+            .write::<Written>(request_for(&records, subject, lines))
+            .await
+            .map_err(mention_queue)
+    };
+    let (count, last) = send_input("written", subject, write).await?;
+    printer.result(
+        &json!({ "count": count, "revision": last.revision }),
+        |_| {
+            format!(
+                "wrote {count} {} to {stream}, revision {}\n",
+                if count == 1 { "record" } else { "records" },
+                last.revision
+            )
+        },
+    )
+}
+
+fn mention_queue(error: CliError) -> CliError {
+    let with_advice = |message| {
+        format!("{message}; with --queue, the node keeps records while the region does not answer")
+    };
+    match error {
+        CliError::NoAnswer(message) => CliError::NoAnswer(with_advice(message)),
+        CliError::ResultUnknown(message) => CliError::ResultUnknown(with_advice(message)),
+        error => error,
+    }
+}
+
+/// Queues each line of standard input as an event.
+pub(super) async fn queue(
+    client: &ApiClient,
+    stream: &StreamName,
+    subject: &str,
+    printer: &Printer,
+) -> Result<(), CliError> {
+    let path = routes::queue(stream);
+    let has_answered = Cell::new(false);
+    let write = async |lines: &[Vec<u8>]| {
+        client
+            .write_across_restart::<EventCount>(
+                request_for(&path, subject, lines),
+                has_answered.replace(true),
+            )
+            .await
+    };
+    let (count, _) = send_input("queued", subject, write).await?;
+    printer.result(
+        &EventCount {
+            count: count as u64,
+        },
+        |_| format!("queued {} for {stream}\n", events_text(count as u64)),
+    )
+}
+
+/// Sends standard input in batches. Returns the number of lines, and the last response.
+async fn send_input<T>(
+    verb: &'static str,
+    subject: &str,
+    send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>,
+) -> Result<(usize, T), CliError> {
+    let mut input = LineReader::new();
+    // A person who types the lines needs the terminal.
+    let progress = if std::io::stdin().is_terminal() {
+        ProgressCount::default()
+    } else {
+        ProgressCount::start(move |count| format!("{} {verb}", counted(count, "line")))
+    };
+    let mut count = 0;
+    let mut last = None;
+    loop {
+        let explain = move |error: CliError| {
+            if count > 0 {
+                error.after(&format!(
+                    "the first {count} lines were {verb} before this error"
+                ))
+            } else {
+                error
+            }
+        };
+        let lines = input.next_batch(subject).await.map_err(explain)?;
+        if lines.is_empty() {
+            return last
+                .map(|last| (count, last))
+                .ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
+        }
+        last = Some(send(&lines).await.map_err(explain)?);
+        count += lines.len();
+        progress.add(lines.len() as u64);
+    }
+}
+
+fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
+    match lines {
+        [line] => records
+            .clone()
+            .for_subject(subject)
+            .post()
+            .content("application/octet-stream", line.clone()),
+        _ => {
+            let record = |line: &Vec<u8>| {
+                let (text, base64) = match std::str::from_utf8(line) {
+                    Ok(text) => (Some(text.to_owned()), None),
+                    Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
+                };
+                NewRecord {
+                    subject: subject.to_owned(),
+                    text,
+                    base64,
+                    ..NewRecord::default()
+                }
+            };
+            records.clone().post().json(&RecordBatch {
+                records: lines.iter().map(record).collect(),
+            })
+        }
+    }
+}
+
+/// An upper bound for the size of a record in a request.
+fn json_bytes(subject: &str, line: &[u8]) -> usize {
+    let is_escaped = |byte: &&u8| matches!(byte, ..b' ' | b'"' | b'\\');
+    let text_bytes = |text: &[u8]| text.len() + 5 * text.iter().filter(is_escaped).count();
+    let content = match str::from_utf8(line) {
+        Ok(_) => text_bytes(line),
+        Err(_) => data_encoding::BASE64.encode_len(line.len()),
+    };
+    r#"{"subject":"","base64":""},"#.len() + text_bytes(subject.as_bytes()) + content
+}
+
+/// Reads lines from standard input.
+struct LineReader(BufReader<Stdin>);
+
+impl LineReader {
+    fn new() -> Self {
+        // This fails if the input is not a pipe.
+        let _ = rustix::pipe::fcntl_setpipe_size(std::io::stdin(), BUFFER_BYTES);
+        LineReader(BufReader::with_capacity(BUFFER_BYTES, tokio::io::stdin()))
+    }
+
+    /// Waits for a line, and also returns those that have already arrived. Empty at the end.
+    async fn next_batch(&mut self, subject: &str) -> Result<Vec<Vec<u8>>, CliError> {
+        let Some(first) = self.next_line().await? else {
+            return Ok(Vec::new());
+        };
+        let mut bytes = json_bytes(subject, &first);
+        let mut lines = vec![first];
+        while lines.len() < MAX_LINES
+            && let Some(length) = self.0.buffer().iter().position(|byte| *byte == b'\n')
+        {
+            let line = &self.0.buffer()[..length];
+            bytes += json_bytes(subject, line);
+            if bytes > BATCH_BYTES {
+                break;
+            }
+            lines.push(line.to_vec());
+            self.0.consume(length + 1);
+        }
+        Ok(lines)
+    }
+
+    async fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
+        let mut line = Vec::new();
+        let read = (&mut self.0)
+            .take(MAX_BODY_BYTES as u64 + 1)
+            .read_until(b'\n', &mut line)
+            .await;
+        read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
+        if line.is_empty() {
+            return Ok(None);
+        }
+        if line.last() == Some(&b'\n') {
+            line.pop();
+        }
+        if line.len() > MAX_BODY_BYTES {
+            return Err(CliError::Refused(format!(
+                "a line is larger than {} KiB",
+                MAX_BODY_BYTES >> 10
+            )));
+        }
+        Ok(Some(line))
+    }
+}

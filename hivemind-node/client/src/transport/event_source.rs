@@ -1,0 +1,85 @@
+//! Receives the server-sent events of a node (HTML standard, section 9.2).
+
+use std::time::Duration;
+
+use bytes::BytesMut;
+use http_body_util::BodyExt as _;
+use hyper::body::Incoming;
+use tokio::time::timeout;
+
+use super::endpoint::MAX_RESPONSE_BYTES;
+
+/// The timeout between two messages. Nodes send a keep-alive every 10 s.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A server-sent event. An event that only updates the position has neither name nor data.
+pub struct ServerSentEvent {
+    /// The kind of the event.
+    pub name: String,
+    /// The position after it.
+    pub id: String,
+    /// Its content, as JSON.
+    pub data: String,
+}
+
+impl ServerSentEvent {
+    /// `None` for a keep-alive.
+    fn parse(block: &str) -> Option<Self> {
+        let field = |name: &str| block.lines().find_map(|line| line.strip_prefix(name));
+        Some(ServerSentEvent {
+            id: field("id: ")?.to_owned(),
+            name: field("event: ").unwrap_or_default().to_owned(),
+            data: field("data: ").unwrap_or_default().to_owned(),
+        })
+    }
+}
+
+/// Receives server-sent events.
+pub struct EventSource {
+    body: Incoming,
+    buffer: BytesMut,
+    /// No event ends before this offset of the buffer. A large event arrives in many parts.
+    searched: usize,
+}
+
+impl EventSource {
+    /// Reads the body of a response.
+    pub fn new(body: Incoming) -> Self {
+        EventSource {
+            body,
+            buffer: BytesMut::new(),
+            searched: 0,
+        }
+    }
+
+    /// The next event. `None` if the stream ended, or the connection was lost.
+    pub async fn next(&mut self) -> Option<ServerSentEvent> {
+        loop {
+            if let Some(event) = self.try_next() {
+                return Some(event);
+            }
+            if self.buffer.len() > MAX_RESPONSE_BYTES {
+                return None;
+            }
+            let frame = timeout(TIMEOUT, self.body.frame()).await.ok()??.ok()?;
+            if let Ok(data) = frame.into_data() {
+                self.buffer.extend_from_slice(&data);
+            }
+        }
+    }
+
+    /// The next event, if it has arrived already.
+    pub fn try_next(&mut self) -> Option<ServerSentEvent> {
+        loop {
+            let Some(end) = memchr::memmem::find(&self.buffer[self.searched..], b"\n\n") else {
+                self.searched = self.buffer.len().saturating_sub(1);
+                return None;
+            };
+            let block = self.buffer.split_to(self.searched + end + 2);
+            self.searched = 0;
+            if let Some(event) = ServerSentEvent::parse(&String::from_utf8_lossy(&block)) {
+                return Some(event);
+            }
+        }
+    }
+}
