@@ -273,6 +273,6 @@ impl Response<'_> {
 
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
-        EventSource::new(self.body)
+        EventSource::new(self.body, MAX_RESPONSE_BYTES)
     }
 }

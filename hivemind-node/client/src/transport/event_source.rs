@@ -7,8 +7,6 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use tokio::time::timeout;
 
-use super::endpoint::MAX_RESPONSE_BYTES;
-
 /// The timeout between two messages. Nodes send a keep-alive every 10 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -37,6 +35,8 @@ impl ServerSentEvent {
 /// Receives server-sent events.
 pub struct EventSource {
     body: Incoming,
+    /// The maximum size of an event.
+    max_bytes: usize,
     buffer: BytesMut,
     /// No event ends before this offset of the buffer. A large event arrives in many parts.
     searched: usize,
@@ -44,9 +44,10 @@ pub struct EventSource {
 
 impl EventSource {
     /// Reads the body of a response.
-    pub fn new(body: Incoming) -> Self {
+    pub(super) fn new(body: Incoming, max_bytes: usize) -> Self {
         EventSource {
             body,
+            max_bytes,
             buffer: BytesMut::new(),
             searched: 0,
         }
@@ -58,7 +59,7 @@ impl EventSource {
             if let Some(event) = self.try_next() {
                 return Some(event);
             }
-            if self.buffer.len() > MAX_RESPONSE_BYTES {
+            if self.buffer.len() > self.max_bytes {
                 return None;
             }
             let frame = timeout(TIMEOUT, self.body.frame()).await.ok()??.ok()?;
