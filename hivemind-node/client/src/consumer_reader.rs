@@ -6,8 +6,8 @@ use std::time::Duration;
 use hivemind_api::model::ExtendBody;
 use hivemind_records::query_queue::QUERY_WAIT;
 use hivemind_records::{
-    ConsumerScan, Delivery, Fetched, Query, Record, Revision, Settlement, StreamName, Subject,
-    Wanted, requests, wire,
+    ConsumerScan, Delivery, Fetched, Query, ReadStart, Record, Revision, Settlement, StreamName,
+    Subject, SubjectFilter, Wanted, requests, wire,
 };
 use tokio::time::{Instant, timeout};
 
@@ -297,16 +297,16 @@ impl ConsumerReader {
             if start.elapsed() < WAIT {
                 return Ok(());
             }
-            // A node that is partitioned has no news either. There, this read fails, and the client
-            // goes to the next node.
-            self.client
-                .read(
-                    requests::Consumers {
-                        stream: self.stream.clone(),
-                    },
-                    Consistency::Latest,
-                )
-                .await?;
+            // A node that is partitioned has no news either. There, this empty read fails, and the
+            // client goes to the next node.
+            let nothing = requests::Records {
+                stream: self.stream.clone(),
+                filter: SubjectFilter::all(),
+                from: ReadStart::Newest,
+                limit: 1,
+                wait: false,
+            };
+            self.client.read(nothing, Consistency::Latest).await?;
         }
     }
 

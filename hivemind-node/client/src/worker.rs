@@ -222,11 +222,11 @@ impl RegionClient {
         stream: &StreamName,
         consumer: &StreamName,
     ) -> Result<ConsumerConfig, ClientError> {
-        let query = requests::Consumers {
+        let query = requests::OneConsumer {
             stream: stream.clone(),
+            consumer: consumer.clone(),
         };
-        let all = self.read(query, Consistency::Latest).await?;
-        if let Some(existing) = all.into_iter().find(|status| status.name == *consumer) {
+        if let Some(existing) = self.read(query, Consistency::Latest).await? {
             return Ok(existing.config);
         }
         let config = ConsumerConfig::default();

@@ -17,9 +17,9 @@ use crate::request::access::Access;
 use crate::request::error::Fault;
 use crate::request::key_rights::{KeyRights, asks_for_marks};
 use crate::request::queries::{
-    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, OtherTurns, QueueCredentials,
-    ReadRunFile, ReceivedBytes, Releases, ReplacedTurns, StartPage, UntouchedTargets,
-    WrittenQueueIds,
+    BodyChunk, IsFetchUseful, IsRunOpen, KeptOutput, LaterTurns, OneConsumer, OtherTurns,
+    QueueCredentials, ReadRunFile, ReceivedBytes, Releases, ReplacedTurns, StartPage,
+    UntouchedTargets, WrittenQueueIds,
 };
 use crate::request::reply_parts::PageStart;
 use crate::request::retry::RequestStep;
@@ -239,6 +239,7 @@ impl<'a> Reader<'a> {
             Query::Exact { .. } | Query::ListEntries { .. } | Query::ListFolder { .. } => {}
             // These return no keys.
             Query::Consumers { .. }
+            | Query::OneConsumer { .. }
             | Query::Versions { .. }
             | Query::IsProtected { .. }
             | Query::CountRecords { .. }
@@ -549,6 +550,9 @@ impl<'a> Reader<'a> {
             ),
             Query::Consumers { stream } => {
                 Reply::Consumers(self.streams.find(stream)?.consumer_statuses())
+            }
+            Query::OneConsumer { stream, consumer } => {
+                Reply::to::<OneConsumer>(&self.streams.find(stream)?.consumer_status(consumer))
             }
             Query::FailedRecords { stream, consumer } => Reply::FailedRecords(
                 self.streams

@@ -129,6 +129,11 @@ requests! {
         wire: codec, right: On(stream, Right::Read), retry: WithQuorum
     }
 
+    /// One consumer, if the stream has it. Its cost does not depend on the others.
+    OneConsumer { stream: StreamName, consumer: StreamName } -> Option<ConsumerStatus> {
+        wire: 72, rules: Jobs, right: On(stream, Right::Read), retry: WithQuorum
+    }
+
     /// Waits until a consumer has records for a reader. `scan` is from the last reply.
     ConsumerReady { stream: StreamName, consumer: StreamName, scan: ConsumerScan } -> Readiness {
         wire: codec, right: On(stream, Right::Read), retry: WithQuorum

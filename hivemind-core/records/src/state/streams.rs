@@ -194,8 +194,7 @@ impl Streams {
 
         if stream.removed_through > removed_before {
             let unblocked = stream
-                .consumers
-                .iter()
+                .timed_consumers()
                 .filter(|(_, consumer)| consumer.delays_any_through(stream.removed_through));
             self.changes.extend(
                 unblocked

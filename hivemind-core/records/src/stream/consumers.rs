@@ -70,6 +70,11 @@ impl Stream {
         self.consumers.values().map(Consumer::size).sum()
     }
 
+    /// The consumers that have a timeout or a delay, in the order of their names.
+    pub(crate) fn timed_consumers(&self) -> impl Iterator<Item = (&StreamName, &Consumer)> {
+        self.timed.iter().map(|name| (name, &self.consumers[name]))
+    }
+
     /// Removes a consumer, with its cursor brought up to date.
     pub(crate) fn take_consumer(&mut self, name: &StreamName) -> Result<Consumer, Refusal> {
         let mut consumer = self
@@ -89,6 +94,7 @@ impl Stream {
                 }
             }
         }
+        self.timed.remove(name);
         consumer.stop_following(self.last);
         Ok(consumer)
     }
@@ -101,6 +107,9 @@ impl Stream {
                     .or_default()
                     .insert(name.clone());
             }
+        }
+        if consumer.next_due().is_some() {
+            self.timed.insert(name.clone());
         }
         self.consumers.insert(name, consumer);
     }
@@ -165,12 +174,16 @@ impl Stream {
         name: &StreamName,
         now: Timestamp,
     ) -> Result<(), Refusal> {
-        self.consumers
+        let consumer = self
+            .consumers
             .get_mut(name)
             .ok_or_else(|| Refusal::NoSuchConsumer {
                 consumer: name.clone(),
-            })?
-            .expire(self.has_job_rules, now);
+            })?;
+        consumer.expire(self.has_job_rules, now);
+        if consumer.next_due().is_none() {
+            self.timed.remove(name);
+        }
         Ok(())
     }
 
@@ -217,10 +230,17 @@ impl Stream {
     }
 
     pub(crate) fn consumer_statuses(&self) -> Vec<ConsumerStatus> {
-        let cursors: BTreeSet<Revision> = self
-            .consumers
-            .values()
-            .map(|consumer| consumer.cursor(self.last))
+        self.statuses_of(&Vec::from_iter(&self.consumers))
+    }
+
+    pub(crate) fn consumer_status(&self, name: &StreamName) -> Option<ConsumerStatus> {
+        self.statuses_of(&[(name, self.consumers.get(name)?)]).pop()
+    }
+
+    fn statuses_of(&self, consumers: &[(&StreamName, &Consumer)]) -> Vec<ConsumerStatus> {
+        let cursors: BTreeSet<Revision> = consumers
+            .iter()
+            .map(|(_, consumer)| consumer.cursor(self.last))
             .collect();
         // A table removes records from its middle, so one pass from the newest record counts them.
         // Before these, removed ones count too.
@@ -250,7 +270,7 @@ impl Stream {
                 .copied()
                 .unwrap_or_default()
         };
-        self.consumers
+        consumers
             .iter()
             .map(|(name, consumer)| consumer.status(name, self.last, lag_of(consumer)))
             .collect()

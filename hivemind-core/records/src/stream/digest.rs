@@ -85,6 +85,7 @@ impl Stream {
             oldest_time: _,
             // These follow from the rest, or last for one command.
             caught_up: _,
+            timed: _,
             has_job_rules: _,
             clock_jumps: _,
             written: _,

@@ -93,6 +93,8 @@ pub(crate) struct Stream {
     pub(super) consumers: OrdMap<StreamName, Consumer>,
     /// The consumers that are caught up, by the prefixes of their filters.
     caught_up: OrdMap<Subject, OrdSet<StreamName>>,
+    /// The consumers that have a timeout or a delay. Ticks and writes look only at these.
+    timed: OrdSet<StreamName>,
     /// The subjects of the records that were written, until the region takes them. The limits may
     /// have removed these records already.
     pub(super) written: Vec<Subject>,
@@ -130,6 +132,7 @@ impl Stream {
             removed_through: created,
             consumers: OrdMap::new(),
             caught_up: OrdMap::new(),
+            timed: OrdSet::new(),
             written: Vec::new(),
             written_effects: 0,
             chunk: RecordChunk::default(),
@@ -722,9 +725,8 @@ impl Stream {
     /// The first end of a TTL, or of a timeout of a consumer.
     pub(super) fn next_due(&self) -> Result<Option<Timestamp>, FileError> {
         Ok(self
-            .consumers
-            .values()
-            .filter_map(Consumer::next_due)
+            .timed_consumers()
+            .filter_map(|(_, consumer)| consumer.next_due())
             .chain(self.lifetimes.first_end()?)
             .min())
     }
@@ -734,10 +736,8 @@ impl Stream {
     pub(super) fn postpone(&mut self, pause_ms: u64) {
         self.lifetimes.paused_ms = self.lifetimes.paused_ms.saturating_add(pause_ms);
         self.postpone_delays(pause_ms);
-        for name in self.consumers.keys().cloned().collect::<Vec<_>>() {
-            if let Some(consumer) = self.consumers.get_mut(&name) {
-                consumer.postpone(pause_ms);
-            }
+        for name in &self.timed {
+            self.consumers[name].postpone(pause_ms);
         }
     }
 

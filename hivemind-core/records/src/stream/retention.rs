@@ -411,8 +411,7 @@ impl Stream {
         };
         *swept += self.sweep(max, now)?;
         let overdue = self
-            .consumers
-            .iter()
+            .timed_consumers()
             .filter(|(_, consumer)| consumer.next_due().is_some_and(|due| due <= now));
         Ok(overdue.map(|(name, _)| name.clone()).collect())
     }

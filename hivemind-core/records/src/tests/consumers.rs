@@ -63,15 +63,23 @@ impl TestRegion {
     }
 
     fn status(&self) -> ConsumerStatus {
-        match self.ask(
-            Query::Consumers {
-                stream: name("log"),
-            },
-            false,
-        ) {
-            Some(Ok(Reply::Consumers(mut consumers))) => consumers.remove(0),
-            answer => panic!("{answer:?}"),
-        }
+        let all = Query::Consumers {
+            stream: name("log"),
+        };
+        let Some(Ok(Reply::Consumers(mut consumers))) = self.ask(all, false) else {
+            panic!("no list of consumers")
+        };
+        let status = consumers.remove(0);
+        assert_eq!(self.status_of(status.name.as_str()).as_ref(), Some(&status));
+        status
+    }
+
+    fn status_of(&self, consumer: &str) -> Option<ConsumerStatus> {
+        let query = Query::OneConsumer {
+            stream: name("log"),
+            consumer: name(consumer),
+        };
+        self.ask(query, false).unwrap().unwrap().decode().unwrap()
     }
 }
 
@@ -928,5 +936,34 @@ fn the_encoding_of_the_rules_for_jobs_is_as_released() {
             wire::encode_operation(&Operation::BeginJobRules {}),
         )
         .with_bytes("new-region", TestRegion::upgraded().encoded())
+        .assert_unchanged();
+}
+
+#[test]
+fn ticks_and_writes_look_only_at_consumers_with_a_timeout() {
+    let mut region = region_with(&["a"], ConsumerConfig::default());
+    let timed = |region: &TestRegion| {
+        let log = region.region.data.streams.find(&name("log")).unwrap();
+        log.timed_consumers().count()
+    };
+    assert_eq!(timed(&region), 0);
+    assert_eq!(region.fetch(&[], 1), [(1, 1)]);
+    assert_eq!(timed(&region), 1);
+    assert_eq!(region.fetch(&[(1, Settlement::Done)], 1), []);
+    assert_eq!(timed(&region), 0);
+}
+
+#[test]
+fn the_encoding_of_the_query_about_one_consumer_is_as_released() {
+    let region = region_with(&["a"], ConsumerConfig::default());
+    assert_eq!(region.status_of("missing"), None);
+    let query = Query::OneConsumer {
+        stream: name("log"),
+        consumer: name("billing"),
+    };
+    let reply = region.ask(query.clone(), false).unwrap();
+    hivemind_types::testing::Format::new("one-consumer", 1_u8)
+        .with_bytes("query", wire::encode_query(&query))
+        .with_bytes("reply", wire::encode_answer(&query, reply))
         .assert_unchanged();
 }

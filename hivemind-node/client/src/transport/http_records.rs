@@ -347,6 +347,17 @@ impl HttpClient {
                 )
                 .into())
             }
+            Query::OneConsumer { stream, consumer } => {
+                let status = match get(routes::consumer(stream, consumer).in_region(region)).await {
+                    // The API does not tell a missing consumer from a missing stream.
+                    Err(error) if error.kind() == ApiErrorKind::NotFound => None,
+                    response => {
+                        let model::ConsumerDetail { consumer, .. } = parse(&response?)?;
+                        Some(consumer_status(&consumer)?)
+                    }
+                };
+                Ok(Reply::to::<hivemind_records::requests::OneConsumer>(&status).into())
+            }
             Query::FailedRecords { stream, consumer } => {
                 let response = get(routes::consumer(stream, consumer).in_region(region)).await?;
                 let model::ConsumerDetail { failed_records, .. } = parse(&response)?;

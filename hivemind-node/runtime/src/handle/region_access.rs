@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use hivemind_client::internal::{
     ApiNode, BoxFuture, DatedReply, Link, NodeAccess, NodeSide as _, Operation, OperationRetry,
-    Query, QueryRetry, Reply, Retry, wire,
+    Query, QueryRetry, Reply, Requests as _, Retry, requests, wire,
 };
 use hivemind_client::{ClientError, Consistency, Refusal, RegionClient};
 use hivemind_core::groups::AccessError;
@@ -99,6 +99,18 @@ impl Link for NodeHandle {
                     if self.table_copies.has_copy(client.region(), stream) =>
                 {
                     Err(ClientError::Unsupported)
+                }
+                Query::OneConsumer { stream, consumer }
+                    if require_rules(self, Rules::Jobs).is_err() =>
+                {
+                    // Voters of version 0.1.5 can only list all consumers.
+                    let all = requests::Consumers {
+                        stream: stream.clone(),
+                    };
+                    client.read(all, consistency).await.map(|all| {
+                        let found = all.into_iter().find(|status| status.name == *consumer);
+                        Reply::to::<requests::OneConsumer>(&found).into()
+                    })
                 }
                 _ => ask_voters(self, client, query, consistency)
                     .await

@@ -119,12 +119,13 @@ fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamNa
     Ok((stream, name))
 }
 
-async fn statuses(request: &RequestContext) -> Result<Vec<ConsumerStatus>, ApiError> {
-    RegionAccess::new(request)
-        .read(requests::Consumers {
-            stream: stream_name(request)?,
-        })
-        .await
+/// The consumer in the path, if it exists.
+async fn status(request: &RequestContext) -> Result<Option<ConsumerStatus>, ApiError> {
+    let query = requests::OneConsumer {
+        consumer: consumer_name(request)?,
+        stream: stream_name(request)?,
+    };
+    RegionAccess::new(request).read(query).await
 }
 
 fn consumer_json(status: &ConsumerStatus) -> Consumer {
@@ -151,30 +152,24 @@ fn consumer_json(status: &ConsumerStatus) -> Consumer {
 
 async fn consumers(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let consumers = statuses(request).await?.iter().map(consumer_json).collect();
+    let stream = stream_name(request)?;
+    let statuses = RegionAccess::new(request)
+        .read(requests::Consumers { stream })
+        .await?;
+    let consumers = statuses.iter().map(consumer_json).collect();
     request.respond(&view, &Consumers { consumers })
 }
 
 async fn consumer(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let name = consumer_name(request)?;
-    let no_consumer = || {
-        api_error(
-            Refusal::NoSuchConsumer {
-                consumer: name.clone(),
-            }
-            .into(),
-        )
+    let Some(status) = status(request).await? else {
+        return Err(api_error(Refusal::NoSuchConsumer { consumer: name }.into()));
     };
-    let mut consumer = statuses(request)
-        .await?
-        .iter()
-        .find(|status| status.name == name)
-        .map(consumer_json)
-        .ok_or_else(no_consumer)?;
+    let mut consumer = consumer_json(&status);
     let query = requests::FailedRecords {
         stream: stream_name(request)?,
-        consumer: name.clone(),
+        consumer: name,
     };
     let failed = RegionAccess::new(request).read(query).await?;
     // Another one may have failed since the first query.
@@ -205,11 +200,7 @@ async fn put_consumer(request: &RequestContext) -> Result<Response, ApiError> {
     } = request.body()?;
     let (stream, name) = changeable_consumer(request)?;
     // Settings that the client does not name stay.
-    let existing = statuses(request)
-        .await?
-        .into_iter()
-        .find(|status| status.name == name);
-
+    let existing = status(request).await?;
     let default = existing
         .as_ref()
         .map(|status| status.config.clone())
