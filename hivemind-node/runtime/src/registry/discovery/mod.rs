@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::pin::pin;
+use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_api::registry::TABLE;
@@ -25,6 +26,7 @@ use hivemind_core::{ProblemSubject, Source, SourceState, Symptom, keys};
 use hivemind_sections::catalog::{OutsideNode, RegistryHost, ServiceEntry, is_site_local, names};
 use hivemind_sections::{Datacenters, ON_EPHEMERAL_HOST, RemoteServices, keep_own_node};
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use super::announced::Announced;
 use super::catch_up::{until_caught_up, until_members_are_current};
@@ -36,6 +38,11 @@ use crate::table_copies::KeptTable;
 /// The maximum number of registered endpoints on one host. After each change, the roles read all of
 /// them again.
 const MAX_ENDPOINTS_PER_HOST: usize = 4_096;
+/// A change of a host with more endpoints is followed by a pause, in which further changes collect.
+/// Otherwise, registering many would take quadratic time, partly on the thread of the protocol.
+const UNPACED_ENDPOINTS: usize = 64;
+/// The pause for each further endpoint. The roles need about a tenth of that to read it.
+const PAUSE_PER_ENDPOINT: Duration = Duration::from_micros(100);
 /// The maximum number of entries that are problems of their own. One more problem counts the
 /// others.
 const MAX_LISTED: usize = 500;
@@ -115,6 +122,10 @@ impl ServiceDiscovery {
             if !awaits_members && std::mem::take(&mut registered.may_lack_hosts) {
                 members.set(until_members_are_current(node));
                 awaits_members = true;
+            }
+            let pause = std::mem::take(&mut registered.pause);
+            if !pause.is_zero() && timeout(pause, node.stopped()).await.is_ok() {
+                return;
             }
             tokio::select! {
                 () = &mut members, if awaits_members => awaits_members = false,
@@ -259,6 +270,8 @@ struct RegisteredServices {
     /// The problem of each outside node whose entries have different addresses.
     disputes: BTreeMap<NodeId, String>,
     has_new_problems: bool,
+    /// How long the next update must wait. See [`UNPACED_ENDPOINTS`].
+    pause: Duration,
     /// Whether an entry may belong to a host that the node does not know. A ship that uses only
     /// some services learns late of new hosts.
     may_lack_hosts: bool,
@@ -497,6 +510,8 @@ impl RegisteredServices {
                 .first()
                 .and_then(|resolved| self.datacenter_of(&resolved.entry, view));
         }
+        let paced = registered.entries.len().saturating_sub(UNPACED_ENDPOINTS);
+        self.pause = self.pause.max(PAUSE_PER_ENDPOINT * paced as u32);
         let dispute = dispute_among(&entries);
         self.has_new_problems |= self.disputes.remove(&host) != dispute;
         self.disputes.extend(dispute.map(|problem| (host, problem)));

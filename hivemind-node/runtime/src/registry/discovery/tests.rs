@@ -558,6 +558,22 @@ fn an_entry_for_which_its_host_has_no_room_is_a_problem_and_displaces_no_other()
     );
 }
 
+#[test]
+fn only_changes_of_a_host_with_many_endpoints_are_paced() {
+    let mut cluster = Cluster::new();
+    let mut pause_after = |name: &str, address: &str, port: usize| {
+        let body = format!(r#"{{"name":"{name}","endpoints":{{"x":"{address}:{port}"}}}}"#);
+        cluster.write(&format!("srv/dm/{name}"), &body);
+        std::mem::take(&mut cluster.registered.pause)
+    };
+    for count in 1..=UNPACED_ENDPOINTS + 3 {
+        let further = count.saturating_sub(UNPACED_ENDPOINTS) as u32;
+        let pause = pause_after(&format!("x{count}"), "192.0.2.1", count);
+        assert_eq!(pause, PAUSE_PER_ENDPOINT * further);
+    }
+    assert_eq!(pause_after("other", "192.0.2.9", 80), Duration::ZERO);
+}
+
 /// The reader `web1` and `web2` are in one site, and `web3` is in another one.
 fn with_sites() -> Cluster {
     let members = [(1, "bergen"), (2, "bergen"), (3, "oslo")].map(|(counter, site)| {
