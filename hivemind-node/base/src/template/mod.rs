@@ -12,6 +12,7 @@
 
 mod env_quote;
 mod limited_output;
+mod long_chains;
 mod text_filters;
 
 use std::fmt::Debug;
@@ -30,6 +31,7 @@ use serde::{Serialize, Serializer};
 use thiserror::Error;
 
 use crate::template::limited_output::{LimitedOutput, MAX_OUTPUT};
+use crate::template::long_chains::MAX_CHAIN;
 use crate::text_file::lookalike_advice;
 
 /// Limits the work of one rendering, so that a template cannot loop forever. 10,000 services need
@@ -156,8 +158,18 @@ impl Template {
             .keep_trailing_newline(true)
             .trim_blocks(true)
             .lstrip_blocks(true)
-            .build();
-        environment.set_syntax(syntax.expect("the default delimiters are valid"));
+            .build()
+            .expect("the default delimiters are valid");
+        if let Some(line) = long_chains::find(&text, syntax.clone()) {
+            return Err(TemplateError {
+                name: name.to_owned(),
+                line,
+                message: format!(
+                    "an expression has more than {MAX_CHAIN} operators, or a condition that many `elif`; use a list with `join`, or a map"
+                ),
+            });
+        }
+        environment.set_syntax(syntax);
         environment.set_formatter(|out, state, value| {
             escape_formatter(out, state, &spelled_as_json(value)?)
         });
@@ -356,6 +368,41 @@ mod tests {
         let endless =
             "{% for a in range(100000) %}{% for b in range(100000) %}{% endfor %}{% endfor %}";
         assert!(render(endless).expect_err("too much work").contains("fuel"));
+    }
+
+    #[test]
+    fn a_chain_is_refused_if_it_is_too_long_to_compile() {
+        for (start, link, end) in [
+            ("{{ 'a'", " ~ 'a'", " }}"),
+            ("{{ 1", " + [1, 2][0]", " }}"),
+            ("{{ 'a'", "|lower", " }}"),
+            ("{% if false", " or false", " %}{% endif %}"),
+            (
+                "{% if false %}",
+                "{% elif false %}{% if 1 %}{% endif %}",
+                "{% endif %}",
+            ),
+        ] {
+            let chain = |links| render(&format!("\n{start}{}{end}", link.repeat(links)));
+            assert!(chain(MAX_CHAIN).is_ok(), "{link}");
+            let error = chain(MAX_CHAIN + 1).expect_err(link);
+            assert!(
+                error.contains("line 2: an expression has more than"),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn separate_expressions_and_texts_are_no_chain() {
+        let many = |part: &str| part.repeat(2 * MAX_CHAIN);
+        for text in [
+            many("~ {{ 1 + 1 }}{% if false %}{% elif 1 %}{% endif %}"),
+            format!("{{{{ [{}] }}}}", many("1 + 1, ")),
+            format!("{{{{ '{}' }}}}", many("~")),
+        ] {
+            assert!(render(&text).is_ok());
+        }
     }
 
     #[test]
