@@ -28,7 +28,7 @@ use hivemind_base::atomic_file::Rewrite;
 use hivemind_base::template::Template;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
-use tokio::time::timeout;
+use tokio::time::sleep;
 
 use self::candidate::Candidate;
 use self::certificate_choice::{CertificateChoice, CertificateSources};
@@ -52,8 +52,6 @@ use crate::request_socket::may_reach;
 use crate::route_faults::RouteFaults;
 use crate::settings::{ConfigSettings, Exclusions, RefusedRoutes};
 
-/// How long nginx may take to start a worker with the new configuration.
-const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
 /// nginx may be away for this time without a problem, because a restart takes less.
 const RESTART_TIME: Duration = Duration::from_secs(5);
 /// The mode of a configuration that may have secrets.
@@ -365,9 +363,8 @@ impl Installer {
             |rendered: &Rendered| installed.as_deref() == Some(rendered.text.text.as_bytes());
         // nginx may be restarting.
         if is_installed(&rendered)
-            && program::wait_for_generation(listen, &rendered.text.generation, RESTART_TIME)
+            && program::wait_for_generation(listen, &rendered.text.generation, sleep(RESTART_TIME))
                 .await
-                .is_ok()
         {
             return Ok(self.finish(rendered, false, workers_problem));
         }
@@ -524,10 +521,19 @@ struct Rendered {
 async fn reload(pid_file: &Path, listen: SocketAddr, generation: &str) -> Result<(), ProgramError> {
     let old = OldWorkers::find(pid_file);
     program::reload(pid_file)?;
-    let loaded = program::wait_for_generation(listen, generation, RELOAD_TIMEOUT);
+    let loaded =
+        program::wait_for_generation(listen, generation, program::reload_timeout(pid_file));
     // Without a new worker, the reload has failed, and `loaded` says so.
-    let (_, loaded) = tokio::join!(timeout(RELOAD_TIMEOUT, old.retire()), loaded);
-    loaded
+    let retired = async {
+        tokio::select! {
+            () = old.retire() => {}
+            () = program::reload_timeout(pid_file) => {}
+        }
+    };
+    match tokio::join!(retired, loaded) {
+        ((), true) => Ok(()),
+        ((), false) => Err(ProgramError::NotReloaded(program::RELOAD_TIMEOUT)),
+    }
 }
 
 /// Replaces a file durably. It keeps what the operator has set, and without `mode` also its mode.

@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::process::Command;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::options::Build;
 use crate::render::GENERATION_NAME;
@@ -21,6 +21,12 @@ use crate::render::GENERATION_NAME;
 const MIN_VERSION: [u32; 3] = [1, 16, 0];
 /// The time limit for one test of a configuration.
 const TEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long nginx may take to start a worker after it has read a new configuration.
+pub(super) const RELOAD_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time limit for a reload on which nginx still works. It reads the same files as a test.
+const MAX_RELOAD_TIME: Duration = TEST_TIMEOUT.saturating_mul(2);
+/// The pause between two checks whether nginx still works on a reload.
+const BUSY_POLL: Duration = Duration::from_millis(500);
 /// The time limit for one request to the running nginx.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause between two requests for the generation. nginx starts new workers about 100 ms before
@@ -186,6 +192,31 @@ pub(crate) fn reload(pid_file: &Path) -> Result<(), ProgramError> {
     signal(pid_file, |pid| kill_process(pid, Signal::HUP))
 }
 
+/// Ends when a reload that has just begun counts as failed. With thousands of routes on a busy
+/// machine, nginx reads its configuration for a long time, and another reload would start over. So
+/// the timeout counts from when its master process was last at work.
+pub(super) async fn reload_timeout(pid_file: &Path) {
+    let began = Instant::now();
+    let mut last_busy = began;
+    while last_busy.elapsed() < RELOAD_TIMEOUT && began.elapsed() < MAX_RELOAD_TIME {
+        sleep(BUSY_POLL).await;
+        if matches!(process_state(pid_file), Some('R' | 'D')) {
+            last_busy = Instant::now();
+        }
+    }
+}
+
+/// The state as in proc(5): `R` if the process runs or waits for a CPU, and `D` for a disk.
+fn process_state(pid_file: &Path) -> Option<char> {
+    let pid: u32 = std::fs::read_to_string(pid_file)
+        .ok()?
+        .trim()
+        .parse()
+        .ok()?;
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    stat.rsplit_once(") ")?.1.chars().next()
+}
+
 /// Checks whether nginx runs, and whether this process may reload it.
 pub(crate) fn check_running(pid_file: &Path) -> Result<(), ProgramError> {
     signal(pid_file, test_kill_process)
@@ -218,12 +249,13 @@ fn signal(
     }
 }
 
-/// Waits until a worker serves the configuration with this generation.
+/// Waits until a worker serves the configuration with this generation. Returns `false` if `deadline`
+/// ends first.
 pub(crate) async fn wait_for_generation(
     listen: SocketAddr,
     generation: &str,
-    limit: Duration,
-) -> Result<(), ProgramError> {
+    deadline: impl Future<Output = ()>,
+) -> bool {
     let mut last_error = None;
     let polling = async {
         while let Err(error) = probe_generation(listen, generation).await {
@@ -231,13 +263,15 @@ pub(crate) async fn wait_for_generation(
             sleep(GENERATION_POLL).await;
         }
     };
-    if timeout(limit, polling).await.is_ok() {
-        return Ok(());
+    tokio::select! {
+        biased;
+        () = polling => return true,
+        () = deadline => {}
     }
     if let Some(error) = last_error {
         tracing::debug!(%listen, %error, "nginx has not confirmed the reload");
     }
-    Err(ProgramError::NotReloaded(limit))
+    false
 }
 
 /// Whether the running nginx uses the configuration with this generation.
@@ -269,4 +303,41 @@ async fn probe_generation(
         Ok(())
     };
     timeout(REQUEST_TIMEOUT, probe).await?
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The clock is virtual.
+    #[tokio::test(start_paused = true)]
+    async fn a_reload_gets_more_time_only_while_nginx_works_on_it() {
+        let mut sleeper = Command::new("cat")
+            .stdin(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()
+            .unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let pid_file = folder.path().join("nginx.pid");
+        let time_for = async |pid: &str| {
+            std::fs::write(&pid_file, pid).unwrap();
+            let began = Instant::now();
+            reload_timeout(&pid_file).await;
+            began.elapsed()
+        };
+
+        // This thread runs whenever it reads its own state.
+        let thread = std::fs::read_link("/proc/thread-self").unwrap();
+        let busy = thread.file_name().unwrap().to_str().unwrap();
+        assert_eq!(time_for(busy).await, MAX_RELOAD_TIME);
+        assert_eq!(time_for("no process").await, RELOAD_TIMEOUT);
+
+        let idle = sleeper.id().unwrap().to_string();
+        std::fs::write(&pid_file, &idle).unwrap();
+        while process_state(&pid_file) != Some('S') {
+            assert!(sleeper.try_wait().unwrap().is_none());
+            std::thread::yield_now();
+        }
+        assert_eq!(time_for(&idle).await, RELOAD_TIMEOUT);
+    }
 }
