@@ -114,8 +114,9 @@ impl Entry {
 
     fn is_selected(&self, args: &LogsArgs) -> bool {
         let is_named = |names: &[String], name: &str| {
-            HostSelector::named(names.iter().map(|name| name.to_lowercase()))
-                .allows_name(&name.to_lowercase())
+            names.is_empty()
+                || HostSelector::named(names.iter().map(|name| name.to_lowercase()))
+                    .allows_name(&name.to_lowercase())
         };
         let contains = |part: &String| {
             let text = String::from_utf8_lossy(&self.content()).into_owned();

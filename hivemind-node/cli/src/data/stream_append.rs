@@ -216,3 +216,29 @@ impl LineReader {
         Ok(Some(line))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_is_never_larger_than_the_bounds_of_its_lines() {
+        let route = routes::records("log");
+        let subject = "a.\"b\"";
+        for line in [
+            &b""[..],
+            b"plain",
+            b"\x00\x1f\"\\\r",
+            "é\u{7f}".as_bytes(),
+            b"\xff\x00",
+        ] {
+            let lines = vec![line.repeat(50); 100];
+            let bound = 100 * json_bytes(subject, &lines[0]) + r#"{"records":[]}"#.len();
+            let size = request_for(&route, subject, &lines).body.len();
+            assert!(
+                size <= bound && bound < 2 * size,
+                "{line:?}: {size} of {bound}"
+            );
+        }
+    }
+}

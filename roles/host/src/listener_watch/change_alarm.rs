@@ -68,3 +68,20 @@ fn inodes(listeners: &[TcpSocket]) -> Vec<u64> {
     inodes.sort_unstable();
     inodes
 }
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn it_rings_if_a_known_listener_has_closed() {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let alarm = ChangeAlarm::start().unwrap();
+        alarm.set_known(&SocketDiag::open().unwrap().listeners().unwrap());
+        drop(listener);
+        let rung = tokio::time::timeout(Duration::from_secs(30), alarm.rung());
+        assert!(rung.await.is_ok());
+    }
+}
