@@ -137,15 +137,17 @@ class HivemindCluster(Cluster):
 
 
 class ConsulCluster(Sandbox):
-    def __init__(self, voters: int = 3, first_port: int = 0) -> None:
+    def __init__(self, voters: int = 3, first_port: int = 0, settings: dict[str, object] | None = None) -> None:
+        """The settings are those of the voters."""
         super().__init__()
+        self._settings = settings or {}
         self.voters = [ConsulAgent(self, f"n{number + 1}", 0 if number else first_port) for number in range(voters)]
         #: The voters come first.
         self.nodes = list(self.voters)
 
     def set_up(self) -> None:
         for voter in self.voters:
-            self._start(voter, server=True, bootstrap_expect=len(self.voters))
+            self._start(voter, server=True, bootstrap_expect=len(self.voters), **self._settings)
         _until_serving(self.voters)
         until(self.leader)
 
