@@ -16,7 +16,7 @@ use super::server::ExchangeError;
 use super::server_address::ServerAddress;
 use crate::request::ApiRequest;
 
-/// The maximum size of a usual response, and of an event: enough for a page of 1,000 configs.
+/// The maximum size of a usual response: enough for a page of 1,000 configs.
 pub const MAX_RESPONSE_BYTES: usize = 64 << 20;
 /// [`Endpoint::send_patiently`] waits at most this much longer than its limits say.
 const MAX_EXTRA_TIME: Duration = Duration::from_mins(5);
@@ -273,6 +273,6 @@ impl Response<'_> {
 
     /// Reads the body as server-sent events.
     pub fn events(self) -> EventSource {
-        EventSource::new(self.body, MAX_RESPONSE_BYTES)
+        EventSource::new(self.body)
     }
 }

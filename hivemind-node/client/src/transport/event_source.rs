@@ -7,6 +7,8 @@ use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
 use tokio::time::timeout;
 
+/// The maximum size of an event: enough for a page of 1,000 configs.
+const MAX_EVENT_BYTES: usize = 64 << 20;
 /// The timeout between two messages. Nodes send a keep-alive every 10 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -35,8 +37,6 @@ impl ServerSentEvent {
 /// Receives server-sent events.
 pub struct EventSource {
     body: Incoming,
-    /// The maximum size of an event.
-    max_bytes: usize,
     buffer: BytesMut,
     /// No event ends before this offset of the buffer. A large event arrives in many parts.
     searched: usize,
@@ -44,10 +44,9 @@ pub struct EventSource {
 
 impl EventSource {
     /// Reads the body of a response.
-    pub(super) fn new(body: Incoming, max_bytes: usize) -> Self {
+    pub fn new(body: Incoming) -> Self {
         EventSource {
             body,
-            max_bytes,
             buffer: BytesMut::new(),
             searched: 0,
         }
@@ -59,7 +58,7 @@ impl EventSource {
             if let Some(event) = self.try_next() {
                 return Some(event);
             }
-            if self.buffer.len() > self.max_bytes {
+            if self.buffer.len() > MAX_EVENT_BYTES {
                 return None;
             }
             let frame = timeout(TIMEOUT, self.body.frame()).await.ok()??.ok()?;
