@@ -312,7 +312,8 @@ pub(crate) fn json_text(data: &impl Serialize) -> Result<String, CliError> {
 
 /// Escapes control characters in JSON. `serde_json` escapes only those in ASCII.
 fn escape_controls(json: String) -> String {
-    if !json.contains(is_control) {
+    // The first test looks at several bytes at once. DEL is the only one in ASCII that is left.
+    if (json.is_ascii() && !json.contains('\x7f')) || !json.contains(is_control) {
         return json;
     }
     json.chars()
