@@ -2,6 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
+use std::path::Path;
 use std::process::{Command, Stdio};
 
 use hivemind_test_support::command_output::CommandOutput;
@@ -205,6 +206,31 @@ fn a_lock_has_one_holder_and_its_command_ends_with_it() {
     line.clear();
     assert_eq!(output.read_line(&mut line).unwrap(), 0);
     lock(&["--as", "host2", "--", "true"]).success();
+}
+
+#[test]
+fn a_command_runs_although_an_upgrade_has_replaced_the_cli_during_the_wait() {
+    let (host, _daemon) = Host::first_voter();
+    let mut command = host.hivemind_command();
+    command.args(["lock", "a", "--", "sh", "-c", "echo started; sleep 1000"]);
+    let mut holder = Process::spawn(command.stdout(Stdio::piped()));
+    let mut line = String::new();
+    let mut output = BufReader::new(holder.timed_stdout());
+    output.read_line(&mut line).unwrap();
+
+    // A hard link needs the file system of the build.
+    let installed = Path::new(command.get_program());
+    let folder = tempfile::tempdir_in(installed.parent().unwrap()).unwrap();
+    let former = folder.path().join("hivemind");
+    std::fs::hard_link(installed, &former).unwrap();
+    let mut waiting = Command::new(&former);
+    waiting
+        .args(host.hivemind_command().get_args())
+        .args(["lock", "a", "--", "sh", "-c", "exit 7"]);
+    let mut waiter = Process::spawn(&mut waiting);
+    folder.close().unwrap();
+    holder.signal(Signal::TERM);
+    assert_eq!(waiter.wait(), Some(7));
 }
 
 #[test]

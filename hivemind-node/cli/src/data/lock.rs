@@ -23,7 +23,7 @@ use hivemind_core::wire::region::RegionName;
 use rustix::process::{Pid, Signal, kill_process, set_parent_process_death_signal, setsid};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::unix::pipe;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
@@ -72,6 +72,10 @@ pub(crate) async fn lock(
     printer: &Printer,
 ) -> Result<(), CliError> {
     let deadline = args.wait.map(|wait| lease_clock() + wait);
+    // It starts while the region decides.
+    let supervisor = Supervisor::start(&args.command)
+        .await
+        .map_err(cannot_start)?;
     // Without --wait, the commands of a timer would pile up while the daemon is off.
     if let Some(wait) = args.wait.filter(|wait| !wait.is_zero()) {
         let _ = timeout(wait, wait_for_node(&client, printer)).await;
@@ -92,7 +96,7 @@ pub(crate) async fn lock(
         request = with_shared_queue_entry(request);
     }
     let lock = acquire(&request, deadline, printer).await?;
-    let result = run(&lock, args).await;
+    let result = run(supervisor, &lock, args).await;
     // Otherwise it ends after its TTL.
     let _ = lock.release().await;
     result
@@ -130,32 +134,27 @@ async fn acquire(
 }
 
 /// Runs the command, and stops it if the lock is lost.
-async fn run(lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
+async fn run(mut supervisor: Supervisor, lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
     let mut signals = StopSignals::all()?;
     process_tree::adopt_orphans()
         .map_err(|error| CliError::Refused(format!("cannot watch the command: {error}")))?;
-    let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
-    let deadlines = DeadlinePipe::new().await.map_err(cannot_start)?;
-    deadlines.send(lock);
-    let mut command = locked_command(Some(&deadlines), &args.command).map_err(cannot_start)?;
-    let mut child = command
-        .env(TOKEN_VARIABLE, lock.token().to_string())
-        .spawn()
-        .map_err(cannot_start)?;
-    let supervisor = child.id().and_then(|id| Pid::from_raw(id.cast_signed()));
+    // One write, so that the command never runs without a deadline.
+    supervisor.send(&[lock.token().to_be_bytes(), deadline_of(lock)].concat());
+    let id = supervisor.child.id();
+    let pid = id.and_then(|id| Pid::from_raw(id.cast_signed()));
     let loss = loop {
         tokio::select! {
-            status = child.wait() => {
+            status = supervisor.child.wait() => {
                 // If the supervisor was killed, the command may still run.
                 process_tree::stop_all(Duration::ZERO).await;
                 return result_of(status);
             }
             loss = lock.lost() => break loss,
             // The supervisor sends it to the command, as soon as that has started.
-            stop = signals.next() => stop.pass_on(|signal| _ = supervisor.map(|supervisor| kill_process(supervisor, signal))),
+            stop = signals.next() => stop.pass_on(|signal| _ = pid.map(|pid| kill_process(pid, signal))),
             () = sleep(args.ttl / 20) => {}
         }
-        deadlines.send(lock);
+        supervisor.send(&deadline_of(lock));
     };
     let reason = match loss {
         Lost::NotRenewed => "the lock could not be renewed in time".to_owned(),
@@ -171,27 +170,42 @@ async fn run(lock: &Lock, args: &LockArgs) -> Result<(), CliError> {
     )))
 }
 
-/// Tells [`supervise`] when the lease ends.
-struct DeadlinePipe {
-    sender: pipe::Sender,
-    /// The supervisor opens it through `/proc`, so that the command does not inherit it.
-    receiver: pipe::Receiver,
+fn cannot_start(error: io::Error) -> CliError {
+    CliError::Refused(format!("cannot start the command: {error}"))
 }
 
-impl DeadlinePipe {
-    async fn new() -> io::Result<Self> {
+/// The process that runs [`supervise`]. Its pipe has the fencing token, and then each end of the
+/// lease.
+struct Supervisor {
+    child: Child,
+    sender: pipe::Sender,
+    /// The supervisor opens it through `/proc`, so that the command does not inherit it.
+    _receiver: pipe::Receiver,
+}
+
+impl Supervisor {
+    async fn start(command: &[OsString]) -> io::Result<Self> {
         let (sender, receiver) = pipe::pipe()?;
         sender.writable().await?;
-        Ok(DeadlinePipe { sender, receiver })
+        Ok(Supervisor {
+            child: locked_command(Some(&receiver), command).spawn()?,
+            sender,
+            _receiver: receiver,
+        })
     }
 
-    fn send(&self, lock: &Lock) {
-        // In this order, a pause between the two calls makes the deadline earlier.
-        let deadline = lease_clock() + lock.remaining();
-        let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
-        // If the supervisor does not get it, it stops the command at the former deadline.
-        let _ = self.sender.try_write(&millis.to_be_bytes());
+    fn send(&self, bytes: &[u8]) {
+        // If the pipe is full, the supervisor stops the command at a former deadline.
+        let _ = self.sender.try_write(bytes);
     }
+}
+
+/// The end of the lease, in milliseconds of the [`lease_clock`].
+fn deadline_of(lock: &Lock) -> [u8; 8] {
+    // In this order, a pause between the two calls makes the deadline earlier.
+    let deadline = lease_clock() + lock.remaining();
+    let millis = u64::try_from(deadline.since(Time::default()).as_millis()).unwrap_or(u64::MAX);
+    millis.to_be_bytes()
 }
 
 /// Returns when the last deadline in the pipe has passed.
@@ -233,10 +247,10 @@ fn result_of(status: std::io::Result<ExitStatus>) -> Result<(), CliError> {
 
 /// This binary with the hidden subcommand `run-locked`: the supervisor if it gets `deadlines`, or
 /// else the command itself.
-fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io::Result<Command> {
-    let mut own = Command::new(std::env::current_exe()?);
-    let deadlines =
-        deadlines.map(|deadlines| format!("--deadlines={}", deadlines.receiver.as_raw_fd()));
+fn locked_command(deadlines: Option<&pipe::Receiver>, command: &[OsString]) -> Command {
+    // An upgrade may replace the file while this process waits for the lock.
+    let mut own = Command::new("/proc/self/exe");
+    let deadlines = deadlines.map(|pipe| format!("--deadlines={}", pipe.as_raw_fd()));
     // The name selects the CLI in a binary that is also the daemon or lite.
     own.arg0("hivemind")
         .arg("run-locked")
@@ -245,7 +259,7 @@ fn locked_command(deadlines: Option<&DeadlinePipe>, command: &[OsString]) -> io:
         .arg("--")
         .args(command);
     own.kill_on_drop(true);
-    Ok(own)
+    own
 }
 
 /// Lets the kernel send a signal to this process when its parent ends.
@@ -262,23 +276,26 @@ fn follow_parent(parent: u32, signal: Signal) -> Result<(), CliError> {
 /// Runs the command of `hivemind lock`, whose process id is `parent`. When `hivemind lock` ends for
 /// any reason, even by SIGKILL, this kills all processes of the command, because another machine
 /// can have the lock soon after. It also kills them when the lease ends while `hivemind lock` is
-/// suspended. `deadlines` is the parent's file descriptor of the [`DeadlinePipe`].
+/// suspended. `deadlines` is the parent's file descriptor of the pipe of the [`Supervisor`].
 pub(crate) async fn supervise(
     parent: u32,
     deadlines: u32,
     command: &[OsString],
 ) -> Result<(), CliError> {
-    let cannot_start = |error| CliError::Refused(format!("cannot start the command: {error}"));
+    follow_parent(parent, Signal::TERM)?;
+    let mut deadlines = pipe::OpenOptions::new()
+        .open_receiver(format!("/proc/{parent}/fd/{deadlines}"))
+        .map_err(cannot_start)?;
+    // This fails if the parent ends without the lock.
+    let token = deadlines.read_u64().await;
+    let token = token.map_err(|_| CliError::AlreadyReported)?;
     let mut signals = StopSignals::all()?;
     let mut child_ended = signal(SignalKind::child()).map_err(cannot_start)?;
     process_tree::adopt_orphans().map_err(cannot_start)?;
-    follow_parent(parent, Signal::TERM)?;
-    let deadlines = pipe::OpenOptions::new()
-        .open_receiver(format!("/proc/{parent}/fd/{deadlines}"))
-        .map_err(cannot_start)?;
     let mut end_of_lease = std::pin::pin!(end_of_lease(deadlines));
     let mut child = locked_command(None, command)
-        .and_then(|mut command| command.spawn())
+        .env(TOKEN_VARIABLE, token.to_string())
+        .spawn()
         .map_err(cannot_start)?;
     // The command stays in the job of the terminal. Signals to that job must not suspend or end
     // this process. A new process group in the same session is not enough: when the command ends,
