@@ -22,6 +22,11 @@ def responds(request: Request, text: bytes) -> Task[Hivemind | Consul | Etcd]:
     return lambda system, _: text in system.requests([request])[0]
 
 
+def own_metrics(hive: Hivemind, _: int) -> int:
+    """Like the peers, a non-voter reports only on itself. A voter also asks the others."""
+    return b"hivemind_" in hive.requests([Request("GET", "/metrics")], target=hive.non_voter.ports.http)[0]
+
+
 def join(hive: Hivemind, _: int) -> int:
     """From the token until the host is ready."""
     node = hive.new_node(hive.new_name())
@@ -91,10 +96,11 @@ ROWS = [
     Row(
         "http-metrics",
         1,
-        responds(Request("GET", "/metrics"), b"hivemind_"),
+        own_metrics,
         responds(Request("GET", "/v1/agent/metrics?format=prometheus"), b"consul_"),
         responds(Request("GET", "/metrics"), b"etcd_"),
     ),
+    Row("http-metrics-cluster", 1, responds(Request("GET", "/metrics"), b"hivemind_")),
     Row("cli-join", 1, join),
     Row("cli-leader-transfer", 1, prints("v", "leader transfer")),
 ]

@@ -16,6 +16,7 @@ FIRST_PORT = 8000
 CHECKED = 3
 #: The leader removes at most eight members in this many seconds.
 LEAVE_WINDOW = 10
+RESTART_SECONDS = 10
 
 
 def service_names(number: int) -> list[str]:
@@ -102,4 +103,5 @@ def large_fleet(count: int) -> Figures:
             machine.start()
         starting = list(center.machines)
         wait_until("all are ready", is_ready, 300)
-        yield f"after a crash of all daemons, all are ready and in DNS after {time.monotonic() - start:.0f} s", True
+        seconds = time.monotonic() - start
+        yield f"after a crash of all daemons, all are ready and in DNS after {seconds:.1f} s", seconds <= RESTART_SECONDS

@@ -5,7 +5,7 @@ import random
 import socket
 import time
 from functools import partial
-from statistics import median
+from statistics import mean, median
 
 from data_center import DataCenter, processor_rates, route_table, seconds_until, service_table
 from harness import Node, until
@@ -108,6 +108,40 @@ def crash_loop() -> Figures:
             time.sleep(0.6)
         reloads = site.nginx.reloads() - before
     yield f"reloads of a proxy while an instance crashes each second for a minute: {reloads}", reloads <= 10
+
+
+def idle_host() -> Figures:
+    """Four hosts with the watch, and four without it. Each has three checked instances."""
+
+    def has_left(host: Node) -> bool:
+        return host.address not in center.served(f"app{PORT}")
+
+    def crash(host: Node) -> float:
+        time.sleep(random.uniform(0.5, 1))
+        start = time.monotonic()
+        center.stop_application(listeners[host, PORT])
+        seconds = seconds_until({"DNS": partial(has_left, host)}, start, 0.005)["DNS"]
+        listeners[host, PORT] = center.start_application(host, PORT)
+        until(lambda: not has_left(host))
+        return seconds
+
+    ports = range(PORT, PORT + 3)
+    with DataCenter() as center:
+        hosts = [center.machine(f"h{number}") for number in range(8)]
+        watching, others = hosts[::2], hosts[1::2]
+        listeners = {(host, port): center.start_application(host, port) for host in hosts for port in ports}
+        for host in hosts:
+            host.settings["host.watch_listeners"] = str(host in watching).lower()
+            center.admit(host)
+            host.publish("services", "".join(service_table(f"app{port}", port, check="/health") for port in ports))
+        until(lambda: not any(map(has_left, hosts)))
+        time.sleep(15)
+        rates = processor_rates([host.program for host in [*watching, *others]], 20)
+        crashes = [crash(host) for host in watching * 2]
+    with_watch, without = mean(rates[: len(watching)]), mean(rates[len(watching) :])
+    ratio = with_watch / without
+    yield f"an idle host: {with_watch * 1000:.2f} CPU ms a second; without the watch {without * 1000:.2f}; ratio {ratio:.2f}", ratio <= 1.25
+    yield at_most("a crash leaves DNS", crashes, 0.2)
 
 
 def idle_watch() -> Figures:

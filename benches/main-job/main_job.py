@@ -21,6 +21,7 @@ def main() -> int:
         "crash": beside_consul.crash,
         "restart": listeners.restart,
         "loop": listeners.crash_loop,
+        "idle": listeners.idle_host,
         "watch": listeners.idle_watch,
         "death": beside_consul.death,
         "rack": fleet_size.dead_rack,

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 /// The time between two lists. It leaves the rest of 0.2 s for publishing a crash.
-const INTERVAL: Duration = Duration::from_millis(170);
+const INTERVAL: Duration = Duration::from_millis(180);
 
 /// Dropping it ends the thread.
 pub(super) struct ChangeAlarm {
