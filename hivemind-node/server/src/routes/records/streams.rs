@@ -147,20 +147,14 @@ async fn stream(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let name = stream_name(request)?;
     let region = RegionAccess::new(request);
-    // The list leaves out such a log, although the client knows it. This query fails with the
-    // missing grant.
-    if region.only_appends_to(&name) {
-        region
-            .read(requests::Consumers {
-                stream: name.clone(),
-            })
-            .await?;
-    }
     let streams = region.streams().await?;
-    match streams.iter().find(|stream| stream.name == name) {
-        Some(stream) => request.respond(&view, &stream_json(stream)),
-        None => Err(api_error(Refusal::NoSuchStream { stream: name }.into())),
+    if let Some(stream) = streams.iter().find(|stream| stream.name == name) {
+        return request.respond(&view, &stream_json(stream));
     }
+    // The list also leaves out what the client may not read. Then this fails with the missing grant.
+    let stream = name.clone();
+    region.read(requests::Consumers { stream }).await?;
+    Err(api_error(Refusal::NoSuchStream { stream: name }.into()))
 }
 
 fn stream_json(status: &StreamStatus) -> Stream {
