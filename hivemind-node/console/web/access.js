@@ -6,7 +6,7 @@ import { messageOf } from "./format.js";
 
 const RIGHTS = ["read", "write", "admin"];
 
-/** @type {{access?: Access, status?: Status}} */
+/** `end` says why the node no longer accepts the user. @type {{access?: Access, status?: Status, end?: string}} */
 export const session = {};
 
 /** @param {string} needed @param {string} right */
@@ -20,6 +20,9 @@ export function lackOfRights(purpose) {
   if (!session.access || session.access.manages_hosts) return undefined;
   return `To ${purpose}, log in with a credential that has the \`admin\` permission, or run \`hivemind ui\` on a voter.`;
 }
+
+/** The node leaves the other streams out of its lists. @param {string} region */
+export const mayReadAll = (region) => isGranted("read", region, "*", "");
 
 /** @param {string} region @param {string} stream */
 export const mayRead = (region, stream) => isGranted("read", region, stream, "");
@@ -39,7 +42,7 @@ function isGranted(needed, region, stream, key) {
 
 /** @param {AbortSignal} signal @param {() => void} done @returns {() => Child} */
 export function login(signal, done) {
-  let refusal = "";
+  let refusal = session.end ?? "";
   const onsubmit = async (/** @type {Event} */ event) => {
     event.preventDefault();
     const typed = String(new FormData(/** @type {HTMLFormElement} */ (event.target)).get("credential"));
@@ -51,6 +54,7 @@ export function login(signal, done) {
     );
     try {
       session.access = await get(v1(["access"]), signal);
+      session.end = undefined;
       done();
     } catch (error) {
       setCredential("");

@@ -1,6 +1,6 @@
 // Asks before an action, and reports its failure or warning.
 
-import { h, patch, redraw } from "./dom.js";
+import { h, patch, redraw, valueOf } from "./dom.js";
 import { messageOf } from "./format.js";
 import { advice } from "./widgets.js";
 
@@ -18,8 +18,12 @@ export function openDialog(label, content) {
 
 /** @typedef {{title: string, text: Child, verb?: string, field?: string}} Question */
 
+/** What the user has typed for each question, until its action has succeeded. @type {Map<string, string>} */
+const typed = new Map();
+
 /** Gives the content of the field, or nothing if the user declines. @param {Question} question @returns {Promise<string | undefined>} */
 function ask({ title, text, verb, field }) {
+  const oninput = (/** @type {Event} */ event) => typed.set(title, valueOf(event));
   const dialog = openDialog(
     title,
     h(
@@ -27,7 +31,7 @@ function ask({ title, text, verb, field }) {
       { method: "dialog" },
       h("h2", {}, title),
       h("div", {}, text),
-      field && h("label", {}, field, h("input", { maxlength: 64 })),
+      field && h("label", {}, field, h("input", { maxlength: 64, value: typed.get(title), oninput })),
       h(
         "div.actions",
         {},
@@ -36,7 +40,7 @@ function ask({ title, text, verb, field }) {
       ),
     ),
   );
-  const answer = () => (dialog.returnValue === "yes" ? (dialog.querySelector("input")?.value ?? "") : undefined);
+  const answer = () => (dialog.returnValue === "yes" ? (typed.get(title) ?? "") : undefined);
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(answer())));
 }
 
@@ -59,6 +63,7 @@ export function action(label, change, question) {
       const asked = typeof question === "function" ? await question() : question;
       const answer = asked ? await ask({ verb: label, ...asked }) : "";
       const warning = answer !== undefined && warningIn(Object(await change(answer)));
+      if (asked && answer !== undefined) typed.delete(asked.title);
       if (warning) void ask({ title: `${label}: done, with a warning`, text: advice(warning) });
     } catch (error) {
       void ask({ title: `${label}: that did not work`, text: advice(messageOf(error)) });

@@ -1,6 +1,7 @@
 // The lines in which two texts differ.
 
 import { h } from "./dom.js";
+import { readable } from "./format.js";
 
 /** A change that is longer than this many lines is shown as a replacement of all of them. */
 const LOOKAHEAD = 100;
@@ -32,5 +33,15 @@ export function differences(before, after) {
   const isNear = (/** @type {number} */ at) => lines.slice(Math.max(0, at - CONTEXT), at + CONTEXT + 1).some((line) => line[0] !== " ");
   const shown = lines.flatMap((line, at) => (isNear(at) ? [line] : isNear(at - 1) ? ["  …"] : []));
   const rows = shown.slice(0, MAX_SHOWN).map((line) => h(line[0] === "+" ? "ins" : line[0] === "-" ? "del" : "span", {}, line));
-  return h("pre.diff", { tabindex: 0 }, rows, shown.length > MAX_SHOWN && `… and ${shown.length - MAX_SHOWN} more lines`);
+  return [
+    h("pre.diff", { tabindex: 0 }, rows, shown.length > MAX_SHOWN && `… and ${shown.length - MAX_SHOWN} more lines`),
+    hidesChange(lines) && h("p.note", {}, "A password has changed. It is hidden here."),
+  ];
+}
+
+/** Whether a removed line and a different added one look the same. @param {string[]} lines Each with its sign. */
+function hidesChange(lines) {
+  const withSign = (/** @type {string} */ sign) => lines.filter((line) => line[0] === sign).map((line) => line.slice(2));
+  const removed = new Map(withSign("-").map((line) => [readable(line), line]));
+  return withSign("+").some((line) => (removed.get(readable(line)) ?? line) !== line);
 }

@@ -35,7 +35,8 @@ export async function repeat(signal, ms, task) {
 /** Whether an error only says that there is nothing to show to this user. @param {unknown} error */
 const isRefusal = (error) => [400, 403, 404, 409].includes(statusOf(error));
 
-/** @template T @typedef {{data?: T, askedAt?: number, refusal?: string, refresh: () => void, isCurrent: () => boolean}} Resource */
+/** `refusal` says why there is no data, and `status` is that of its response. */
+/** @template T @typedef {{data?: T, askedAt?: number, refusal?: string, status?: number, refresh: () => void, isCurrent: () => boolean}} Resource */
 
 /** The latest answer for a path. @template T @param {AbortSignal} signal @param {string} path @returns {Resource<T>} */
 export function resource(signal, path, ms = 3000) {
@@ -48,10 +49,12 @@ export function resource(signal, path, ms = 3000) {
         const askedAt = performance.now();
         state.data = await get(path, signal);
         state.askedAt = askedAt;
-        state.refusal = undefined;
+        [state.refusal, state.status] = [undefined, undefined];
       } catch (error) {
+        // After a failure, the old data stays.
+        if (isRefusal(error)) state.data = undefined;
+        if (!state.data) [state.refusal, state.status] = [messageOf(error), statusOf(error)];
         if (!isRefusal(error)) throw error;
-        [state.data, state.refusal] = [undefined, messageOf(error)];
       } finally {
         redraw();
         await sleep(100);
@@ -98,8 +101,9 @@ async function withConnection(signal, use) {
  * @param {AbortSignal} signal @param {() => string} path @param {Handlers} handlers
  */
 export function follow(signal, path, handlers) {
-  /** @type {{refusal?: string}} */
+  /** @type {{refusal?: string, status?: number}} */
   const state = {};
+  let hasOpened = false;
   const connect = async (/** @type {boolean} */ isTurn) => {
     if (signal.aborted) return;
     const connection = new AbortController();
@@ -110,7 +114,7 @@ export function follow(signal, path, handlers) {
     try {
       const response = await send(path(), { headers: { accept: "text/event-stream" }, signal: connection.signal });
       if (isTurn) setTimeout(end, TURN_MS);
-      state.refusal = undefined;
+      [state.refusal, state.status, hasOpened] = [undefined, undefined, true];
       troubles.delete(task);
       handlers.open?.(undefined);
       await readEvents(response, handlers, () => {
@@ -119,8 +123,10 @@ export function follow(signal, path, handlers) {
         redraw();
       });
     } catch (error) {
-      if (isRefusal(error)) state.refusal = messageOf(error);
-      else if (!connection.signal.aborted) throw error instanceof ApiError ? error : new ApiError(0, "The node does not answer.");
+      if (connection.signal.aborted) return;
+      const failure = error instanceof ApiError ? error : new ApiError(0, "The node does not answer.");
+      if (isRefusal(failure) || !hasOpened) [state.refusal, state.status] = [failure.message, failure.status];
+      if (!isRefusal(failure)) throw failure;
     } finally {
       clearTimeout(timer);
       end();

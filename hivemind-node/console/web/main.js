@@ -1,7 +1,7 @@
 // The frame around all pages: navigation, login, and whether the data is current.
 
 import { has, login, session } from "./access.js";
-import { get, hasCredential, pass, redeem, statusOf, v1 } from "./api.js";
+import { get, hasCredential, pass, redeem, setCredential, statusOf, v1 } from "./api.js";
 import { h, show } from "./dom.js";
 import { clock, messageOf, person } from "./format.js";
 import { repeat, troubles } from "./live.js";
@@ -70,7 +70,9 @@ async function checkNode(signal) {
   } catch (error) {
     outage = statusOf(error) === 401 ? "" : messageOf(error);
     if (outage) return;
+    if (hasCredential()) session.end = `Your login has ended: ${messageOf(error)}`;
     session.access = undefined;
+    setCredential("");
     setNeedsLogin(true);
   }
 }

@@ -1,20 +1,21 @@
-// The search box for pages, hosts, services, keys, applications, streams and runs.
+// The search box for pages, hosts, services, routes, keys, applications, streams and runs.
 
 import { mayRead } from "./access.js";
 import { get, getAll, v1 } from "./api.js";
 import { openDialog } from "./dialogs.js";
 import { h, patch, valueOf } from "./dom.js";
-import { matches } from "./format.js";
+import { matches, messageOf } from "./format.js";
 import { storedPrefix, writtenKey } from "./key-names.js";
 import { labelsOf, loadDescriptions } from "./parts/descriptions.js";
 import { hostsOf } from "./parts/host-list.js";
+import { matchesRoute, nameOf, servedBadge } from "./parts/route-list.js";
 import { healthyShare, servicesOf } from "./parts/service-list.js";
 import { href } from "./router.js";
-import { badge, chips, rankOf } from "./widgets.js";
+import { advice, badge, chips, rankOf } from "./widgets.js";
 
 const PER_KIND = 6;
 
-/** @typedef {{name: string, mark?: Child}} Item */
+/** @typedef {{name: string, mark?: Child, route?: HttpRoute}} Item */
 
 /** @param {string[]} names @returns {Item[]} */
 const named = (names) => names.map((name) => ({ name }));
@@ -31,22 +32,36 @@ async function serviceItems(signal) {
   return services.map((one) => ({ name: one.name, mark: badge(one.state, `${one.state}, ${healthyShare(one)}`) }));
 }
 
+/** @param {AbortSignal} signal @returns {Promise<Item[]>} */
+async function routeItems(signal) {
+  /** @type {HttpRoutes} */
+  const { routes } = await get(v1(["http-routes"]), signal);
+  return routes.map((route) => ({ name: nameOf(route), mark: servedBadge(route), route }));
+}
+
+/** @param {string} page @param {string} name */
+function target(page, name) {
+  if (page === "routes") return href(page, { search: name });
+  return href(page, name.endsWith("/") ? { prefix: name } : { name });
+}
+
 /** @param {string[]} pages */
 export function openSearch(pages) {
   const requests = new AbortController();
   const { signal } = requests;
   /** The items on each page. @type {Record<string, Item[]>} */
-  const items = { hosts: [], services: [], keys: [], applications: [], streams: [], runs: [] };
+  const items = { hosts: [], services: [], routes: [], keys: [], applications: [], streams: [], runs: [] };
   let text = "";
-  // What the user may not read is not found.
+  /** Why a kind was not searched. @type {Map<string, string>} */
+  const failures = new Map();
   const load = (/** @type {string} */ page, /** @type {Promise<Item[]>} */ found) =>
-    void found.then(
-      (list) => {
+    void found
+      .then((list) => {
         items[page] = [...new Map([...list, ...items[page]].map((item) => [item.name, item])).values()];
-        patch(dialog, view());
-      },
-      () => {},
-    );
+        failures.delete(page);
+      })
+      .catch((error) => failures.set(page, messageOf(error)))
+      .finally(() => patch(dialog, view()));
   const loadKeys = () =>
     load(
       "keys",
@@ -58,12 +73,12 @@ export function openSearch(pages) {
     h("a", { key: url, href: url, onclick: () => dialog.close() }, h("span", {}, label), h("span.note", {}, kind));
   const resultsOn = (/** @type {string} */ page) => {
     const labels = (/** @type {string} */ name) => (page === "hosts" ? labelsOf(name) : []);
-    const found = items[page].filter(({ name }) => matches(text, name, ...labels(name)));
+    const found = items[page].filter(({ name, route }) => (route ? matchesRoute(route, text) : matches(text, name, ...labels(name))));
     // Enter opens the first result.
     found.sort((a, b) => Number(b.name === text) - Number(a.name === text));
     const links = found.slice(0, PER_KIND).map(({ name, mark }) => {
       const content = [name, " ", mark, chips(labels(name).filter((label) => matches(text, label)))];
-      return result(page.slice(0, -1), content, href(page, name.endsWith("/") ? { prefix: name } : { name }));
+      return result(page.slice(0, -1), content, target(page, name));
     });
     return [links, page === "hosts" && found.length > PER_KIND && result(page, `All hosts with “${text}”`, href(page, { search: text }))];
   };
@@ -71,6 +86,7 @@ export function openSearch(pages) {
     pages.filter((page) => matches(text, page)).map((page) => result("page", page, href(page))),
     text && Object.keys(items).map(resultsOn),
     text && result("logs", `Messages with “${text}”`, href("logs", { text })),
+    text && [...failures].map(([page, reason]) => h("p.note", {}, `The ${page} were not searched: `, advice(reason))),
   ];
   const oninput = (/** @type {Event} */ event) => {
     text = valueOf(event).trim();
@@ -98,6 +114,7 @@ export function openSearch(pages) {
   load("hosts", hostItems(signal));
   void loadDescriptions(signal).then(() => patch(dialog, view()));
   load("services", serviceItems(signal));
+  load("routes", routeItems(signal));
   load("streams", getAll("streams", signal));
   load("applications", get("app", signal).then(Object.keys).then(named));
   if (mayRead("", "runs")) {
@@ -105,6 +122,6 @@ export function openSearch(pages) {
       "runs",
       get(v1(["runs"]), signal).then((/** @type {{runs: Run[]}} */ { runs }) => runs.map(({ id }) => ({ name: id }))),
     );
-  }
+  } else failures.set("runs", "that needs the grant `read global/runs`");
   loadKeys();
 }

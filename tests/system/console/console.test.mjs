@@ -317,6 +317,105 @@ story("a key is edited, conflicts, and is rolled back", "#/keys?name=settings/co
   assert.equal(await tool("kv", "get", "settings/colour"), "blue");
 });
 
+story("neither a slow save nor a rollback loses what the user has typed", "#/keys?name=my dir/motd", async (page) => {
+  const value = page.getByLabel("Value");
+  await value.fill("one");
+  await page.route(
+    (url) => url.search === "?region=global",
+    (route) => value.fill("one two").then(() => route.continue()),
+    { times: 1 },
+  );
+  await button(page, "Save").click();
+  await see(page, "+ one");
+  await page.locator("button[aria-busy]").waitFor({ state: "detached" });
+  assert.deepEqual([await value.inputValue(), await page.getByRole("alert").count()], ["one two", 0]);
+  await button(page, "Save").click();
+  await see(page, "+ one two");
+  await value.fill("draft");
+  await confirm(page, page, "Roll back");
+  await see(page, "- one two");
+  assert.deepEqual([await value.inputValue(), await tool("kv", "get", "my dir/motd")], ["draft", "one"]);
+  assert.equal(await page.getByLabel("Name of a new key").inputValue(), "my dir/");
+});
+
+story("the reason of a drain that has failed is still there at the next attempt", "", async (page) => {
+  await page.route("**/drain", (route) => route.abort());
+  await visit(page, "services?name=web");
+  await see(page, "hivemind service drain NAME:PORT");
+  const [drain, dialog] = [button(row(page, "web3"), "Drain host"), page.getByRole("dialog")];
+  await drain.click();
+  await dialog.getByLabel("Reason").fill("new disk");
+  await button(dialog, "Drain host").click();
+  await button(page, "Close").click();
+  await drain.click();
+  assert.equal(await dialog.getByLabel("Reason").inputValue(), "new disk");
+});
+
+story("the history of a key says that a hidden password has changed", "#/keys?name=database", async (page) => {
+  await tool("kv", "set", "database", "postgres://shop:old@db/");
+  await tool("kv", "set", "database", "postgres://shop:new@db/");
+  await see(region(page, "History").getByRole("listitem").first(), "A password has changed");
+});
+
+async function createStream(name, text) {
+  await send("PUT", `api/v1/streams/${name}`, {});
+  await send("POST", `api/v1/streams/${name}/records`, { records: [{ subject: "a", text }] });
+}
+
+story("a stream that is created again shows none of its former records", "#/logs", async (page) => {
+  await createStream("again", "former");
+  await visit(page, "streams?name=again");
+  await see(page, "former");
+  await tool("stream", "delete", "again", "--yes");
+  await createStream("again", "later");
+  await see(page, "later");
+  assert.deepEqual(await column(page, "Content"), ["later"]);
+});
+
+story("a route is found by each name, path and URL that it serves, and its name stays whole", "#/logs", async (page) => {
+  const [sample] = (await send("GET", "api/v1/http-routes")).routes;
+  const names = ["*.customers.example.org/", "administration.example.org/api/"];
+  const reason = "its certificate is missing, so put it into the directory of certificates on this proxy";
+  const common = { ...sample, certificate: "auto", proxies: [{ proxy: "eu1", served: false, reason }] };
+  const routes = names.map((name) => ({ ...common, server_name: name.split("/")[0], path: name.slice(name.indexOf("/")) }));
+  await page.route("**/http-routes", (route) => route.fulfill({ json: { routes, proxies: ["eu1"], complete: true } }));
+  await page.setViewportSize({ width: 1280, height: 860 });
+  for (const [search, found] of [
+    ["Acme.eu.customers.example.org", [names[0]]],
+    ["https://acme.customers.example.org:8443/login?next=/", [names[0]]],
+    ["administration.example.org/api/users", [names[1]]],
+    ["administration.example.org/login", []],
+    ["/api/users", names],
+  ]) {
+    await visit(page, `routes?search=${encodeURIComponent(search)}`);
+    assert.deepEqual(await column(page, "Route"), found, search);
+  }
+  const linesOfWords = await page.locator("[data-label=Route] .name").evaluateAll((cells) =>
+    cells
+      .flatMap((cell) => [...cell.childNodes].filter((node) => node instanceof Text))
+      .map((word) => {
+        const range = new Range();
+        range.selectNode(word);
+        return range.getClientRects().length;
+      }),
+  );
+  assert.deepEqual([...new Set(linesOfWords)], [1]);
+  await page.keyboard.press("/");
+  await page.keyboard.type("acme.customers.example.org");
+  await page.getByRole("dialog").getByRole("link", { name: names[0] }).waitFor();
+});
+
+story("a drained host is up, and a dead one never stands beside zero problems", "#/logs", async (page) => {
+  await page.route("**/problems", (route) => route.fulfill({ json: { causes: [], complete: true } }));
+  const { members } = await send("GET", "api/v1/members");
+  await tool("drain", "web3");
+  await visit(page, "overview");
+  await see(page.locator(".tile", { hasText: "1 drained" }), `${members.length} of ${members.length}`);
+  await tool("resume", "web3");
+  await page.route("**/failed", (route) => route.fulfill({ json: { failed: [{ name: "web9" }] } }));
+  await see(page.locator(".tile", { hasText: "Problems" }), "None yet");
+});
+
 story("an edit keeps the line ends and the lifetime of a key", "#/keys", async (page) => {
   await tool("kv", "set", "odd/50%?#", "a\r\nb", "--ttl", "1h");
   await page.getByRole("link", { name: "odd/" }).click();
@@ -324,6 +423,7 @@ story("an edit keeps the line ends and the lifetime of a key", "#/keys", async (
   await page.getByLabel("Value").fill("a\nc");
   await button(page, "Save").click();
   await see(page, "+ c");
+  await see(page.locator("header"), "TTL ends");
   const [{ text, expires_ms }] = (await send("GET", "api/v1/kv?prefix=odd/")).records;
   assert.deepEqual([text, expires_ms > 0], ["a\r\nc", true]);
 });
@@ -487,6 +587,9 @@ story("a failed deploy has one failed host, whose instance is drained and failin
   await instance.getByRole("link", { name: id }).first().click();
   await see(page.locator(".output"), "deployed broken");
   await see(page, "2 untouched");
+  await visit(page, "timeline?kind=run");
+  await see(page.locator("li:not(.failure)"), new RegExp(`${id} has left web\\d untouched`));
+  assert.equal(await page.locator("li.failure", { hasText: `run ${id} ` }).count(), 1);
   await tool(...rollout, "--replace", "--", "v2");
 });
 
@@ -626,7 +729,33 @@ story("a read-only credential changes nothing, is never stored, and ends with it
   );
   assert.ok(!urls.join().includes(secret));
   await tool("credential", "delete", id);
-  await page.getByLabel("Credential").waitFor();
+  await see(page.locator("form").getByRole("alert"), /Your login has ended: .*credential/);
+  assert.equal(await button(page, "Log out").count(), 0);
+});
+
+story("a user without grants is told that, and not that streams are missing", "#/overview", async (page) => {
+  const { secret } = JSON.parse(await tool("--json", "credential", "create", "guest", "--right", "read", "--no-grants"));
+  await button(page, "Log in").click();
+  await page.getByLabel("Credential").fill(secret);
+  await page.keyboard.press("Enter");
+  await see(page.locator(".user"), "guest");
+  for (const view of ["streams", "streams?name=orders", "keys?name=settings/colour", "applications", "logs", "runs"]) {
+    await visit(page, view);
+    await see(page.locator("main"), /grant/);
+    assert.doesNotMatch(await page.locator("main").innerText(), /no stream|No such|No \w+ yet|does not exist/, view);
+  }
+  await page.keyboard.press("/");
+  await page.keyboard.type("orders");
+  await see(page.getByRole("dialog"), "The runs were not searched");
+});
+
+story("a failed request is shown as that on each page, and never as absence or as zero", "#/logs", async (page) => {
+  await page.route(/\/(app|api\/v1\/(?!access|status))/, (route) => route.fulfill({ status: 503, json: { detail: "it is busy" } }));
+  for (const view of views("1.1").filter((one) => one !== "access")) {
+    await visit(page, view);
+    await see(page.locator(".page"), "it is busy");
+    assert.doesNotMatch(await page.locator(".page").first().innerText(), /\b0\b|\b[Nn]o(ne|thing)?\b|does not exist|Loading/, view);
+  }
 });
 
 story("an accessibility checker finds nothing serious, in light, in dark and on a phone", "", async (page) => {

@@ -12,7 +12,7 @@ import { NO_SERVICES, instanceTable, liveInstances } from "../parts/instances.js
 import { concernsHost, problemCard } from "../parts/problems.js";
 import { here, href, param } from "../router.js";
 import { table } from "../table.js";
-import { advice, badge, card, chips, choice, facts, field, heading, hint, link, pending, time, withRunLinks } from "../widgets.js";
+import { advice, badge, card, chips, choice, empty, facts, field, heading, hint, link, pending, time, withRunLinks } from "../widgets.js";
 
 /** @type {Page} */
 export const hosts = (signal) => (param("name") ? oneHost(signal) : allHosts(signal));
@@ -163,6 +163,7 @@ function oneHost(signal) {
         h("p.banner.bad", {}, h("strong", {}, "This host is down."), "Its addresses, roles and services are the last known ones."),
       host.state === "cut off" &&
         h("p.banner", {}, h("strong", {}, "This host is partitioned from the voters."), "It may still work in its site."),
+      hint(problems.refusal && `Its problems are unknown: ${problems.refusal}`),
       problemCard(problems.data?.causes.filter((one) => concernsHost(one, name, member?.site)) ?? [], problems.isCurrent()),
       h(
         "div.columns.narrow",
@@ -173,7 +174,11 @@ function oneHost(signal) {
       card("Services", instances.items ? services : pending(instances)),
       card(
         "Config",
-        config.data ? h("pre", { tabindex: 0 }, JSON.stringify(sections, null, 2)) : pending({ refusal: config.refusal && noConfig }),
+        config.data
+          ? h("pre", { tabindex: 0 }, JSON.stringify(sections, null, 2))
+          : config.status === 404
+            ? empty(noConfig)
+            : pending(config),
       ),
       rightsNote(),
     ];

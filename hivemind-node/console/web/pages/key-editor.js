@@ -1,6 +1,6 @@
 // The value and the history of one key. Each write names the revision that the user has seen, so it never overwrites another change.
 
-import { mayWrite } from "../access.js";
+import { mayWrite, session } from "../access.js";
 import { post, statusOf, v1 } from "../api.js";
 import { action } from "../dialogs.js";
 import { differences } from "../diff.js";
@@ -26,8 +26,14 @@ const textOf = (record) =>
 const isEditable = (text = "") => !text.includes("\r") || !/[\r\n]/.test(text.replaceAll("\r\n", ""));
 
 /** @param {Stored} record */
-const origin = ({ revision, author, time_ms }) =>
-  h("span.note", {}, `revision ${revision} · ${person(author) || "TTL expired"} · `, time(time_ms));
+const origin = ({ revision, author, time_ms, expires_ms }) =>
+  h(
+    "span.note",
+    {},
+    `revision ${revision} · ${person(author) || "TTL expired"} · `,
+    time(time_ms),
+    expires_ms !== undefined && [" · TTL ends ", time(expires_ms)],
+  );
 
 /** @param {AbortSignal} signal @param {string} table @param {string} key */
 export function keyEditor(signal, table, key) {
@@ -49,14 +55,27 @@ export function keyEditor(signal, table, key) {
   /** @type {WeakMap<Stored, Child>} */
   const compared = new WeakMap();
 
+  /** The key as the user's last write knows it, until a later request has an answer. @type {{record?: Stored, at: number} | undefined} */
+  let own;
+  const currentRecord = () =>
+    own && own.at > (newest.askedAt ?? 0) ? own.record : newest.data?.records.find(({ subject }) => subject === key);
+
   /** A key with a lifetime keeps its end. @param {Stored | undefined} seen @param {Partial<Stored>} content */
   const write = async (seen, { text, base64, deleted }) => {
     const ttl_s = seen?.expires_ms && !deleted ? Math.max(1, Math.round((seen.expires_ms - Date.now()) / 1000)) : undefined;
     const records = [{ subject: key, expected: seen?.revision ?? 0, text, base64, deleted, ttl_s }];
+    own = { record: currentRecord(), at: Infinity };
     try {
-      await post(v1(["streams", table, "records"], { region }), { records });
-      drafts.delete(id);
+      /** @type {{revision: number}} */
+      const { revision } = await post(v1(["streams", table, "records"], { region }), { records });
+      const written = { ...seen, subject: key, revision, text, base64, author: session.access?.name ?? "", time_ms: Date.now() };
+      own = { record: deleted ? undefined : written, at: performance.now() };
+      // The user may have typed meanwhile, or have written something other than the draft.
+      const draft = drafts.get(id);
+      if (draft && draft.text !== text) drafts.set(id, { text: draft.text, base: own.record });
+      else drafts.delete(id);
     } catch (error) {
+      own = undefined;
       throw statusOf(error) === 412 ? new Error("Someone else has changed this key meanwhile. Nothing was written.") : error;
     } finally {
       newest.refresh();
@@ -114,14 +133,11 @@ export function keyEditor(signal, table, key) {
   };
 
   return () => {
-    const [current, isWritable, history] = [
-      newest.data?.records.find(({ subject }) => subject === key),
-      mayWrite(region, table, key),
-      versions.items(),
-    ];
+    const [current, isWritable, history] = [currentRecord(), mayWrite(region, table, key), versions.items()];
     const version = (/** @type {Stored} */ record, /** @type {number} */ place) => {
       if (!compared.has(record)) compared.set(record, differences(textOf(history?.[place + 1]), textOf(record)));
-      const question = { title: `Roll back to revision ${record.revision}?`, text: "That value is written again, as a new version." };
+      const text = ["That value is written again, as a new version.", drafts.has(id) && " Your unsaved text stays in the editor."];
+      const question = { title: `Roll back to revision ${record.revision}?`, text };
       const isFormer = place > 0 && !record.deleted;
       return h(
         "li",

@@ -90,7 +90,7 @@ export function keys(signal) {
           "div.page",
           { key },
           editor ? editor() : h("section.card", {}, empty("Choose a key to see its value and its history.")),
-          session.access && mayWrite(param("region"), table, prefix) && newKey(folderOf(prefix)),
+          session.access && mayWrite(param("region"), table, prefix) && newKey(writtenKey(folderOf(prefix))),
         ),
       ),
     ];
@@ -105,7 +105,7 @@ function openKey(event) {
 
 /** @param {string} folder */
 function newKey(folder) {
-  const rule = { required: true, pattern: String.raw`[^\s\/]+(\/[^\s\/]+)*`, title: "Parts without spaces, with slashes between them" };
+  const rule = { required: true, pattern: String.raw`.*[^\/]`, title: "A name that does not end with a slash" };
   const name = h("input", { name: "key", "aria-label": "Name of a new key", placeholder: "path/name", value: folder, ...rule });
   return h("form.actions", { onsubmit: openKey }, name, h("button", {}, "New key"));
 }

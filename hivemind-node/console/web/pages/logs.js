@@ -78,7 +78,7 @@ export function logs(signal) {
               },
               NO_MESSAGES,
             )
-          : messages.source.refusal?.includes("no stream")
+          : messages.source.status === 404
             ? empty(NO_MESSAGES)
             : pending(messages.source),
         messages.pause(),

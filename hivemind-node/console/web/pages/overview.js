@@ -13,7 +13,7 @@ import { isFault, problemCard } from "../parts/problems.js";
 import { rolloutCard } from "../parts/run-list.js";
 import { serviceTable, servicesOf } from "../parts/service-list.js";
 import { table } from "../table.js";
-import { badge, card, heading, pending, tile, time } from "../widgets.js";
+import { advice, badge, card, heading, pending, tile, time } from "../widgets.js";
 
 /** @param {Voters["groups"][number]} group */
 const survives = (group) => (group.has_quorum ? count(group.tolerated_failures, "failure") : "no quorum");
@@ -111,13 +111,36 @@ function progressCard(copies) {
   return copies.length > 0 && card("Transfers and repairs", rows);
 }
 
-/** Counts the items in a state. It is red if one is down. @param {string} label @param {{state: string}[] | undefined} items @param {string} good */
+/** Stands for a figure that has not arrived. @param {string} label @param {{refusal?: string}} source */
+const pendingTile = (label, { refusal }) => tile(label, refusal ? "unknown" : "…", advice(refusal ?? ""));
+
+/** Counts the items in good states. It is red if one is down. @param {string} label @param {{state: string}[]} items @param {string[]} good */
 function stateTile(label, items, good) {
-  if (!items) return tile(label, "…", "");
   const byState = Map.groupBy(items, ({ state }) => state);
-  const others = [...byState].filter(([state]) => state !== good).map(([state, some]) => `${number(some.length)} ${state}`);
-  const share = `${number(byState.get(good)?.length ?? 0)} of ${number(items.length)}`;
+  const others = [...byState].filter(([state]) => state !== good[0]).map(([state, some]) => `${number(some.length)} ${state}`);
+  const share = `${number(items.filter(({ state }) => good.includes(state)).length)} of ${number(items.length)}`;
   return tile(label, share, others.join(", ") || "none down", byState.has("down"));
+}
+
+/** @param {Voters} voters */
+function voterTiles({ leader, groups, placements = [] }) {
+  const [weakest] = groups
+    .filter(({ region }) => !region || region === "global")
+    .toSorted((a, b) => Number(a.has_quorum) - Number(b.has_quorum) || a.tolerated_failures - b.tolerated_failures);
+  return [
+    tile("Leader", leader?.name ?? "none", "of the voters", !leader),
+    weakest
+      ? tile("Survives", survives(weakest), survivalNote(weakest, placements), !weakest.has_quorum)
+      : pendingTile("Survives", { refusal: "no voter answers" }),
+  ];
+}
+
+/** A failure becomes a problem only if it lasts. @param {{causes: Problem[], complete: boolean}} problems @param {boolean} isAnyDown */
+function problemTile({ causes, complete }, isAnyDown) {
+  const faults = causes.filter(isFault).length;
+  if (!complete) return tile("Problems", faults || "None yet", "some hosts have not reported yet", faults > 0);
+  if (faults === 0 && isAnyDown) return tile("Problems", "None yet", "something is down, which counts if it lasts");
+  return tile("Problems", faults, "in the whole cluster", faults > 0);
 }
 
 /** @type {Page} */
@@ -140,30 +163,16 @@ export function overview(signal) {
     const machines = voters.data?.state_machines ?? [];
     const services = instances.items && servicesOf(instances.items.values());
     const failing = services?.filter(({ state }) => state === "down" || state === "degraded") ?? [];
-    const [weakest] =
-      groups
-        ?.filter(({ region }) => !region || region === "global")
-        .toSorted((a, b) => Number(a.has_quorum) - Number(b.has_quorum) || a.tolerated_failures - b.tolerated_failures) ?? [];
+    const isAnyDown = [...(all ?? []), ...failing].some(({ state }) => state === "down");
     return [
       heading("Overview", session.access?.lite && h("span.note", {}, "This is hivemind-lite. Choose a host to kill or isolate it.")),
       h(
         "div.tiles",
         {},
-        stateTile("Hosts up", all, "up"),
-        stateTile("Healthy services", services, "healthy"),
-        tile("Leader", voters.data ? (voters.data.leader?.name ?? "none") : "…", "of the voters", voters.data && !voters.data.leader),
-        tile(
-          "Survives",
-          weakest ? survives(weakest) : "…",
-          weakest && survivalNote(weakest, voters.data?.placements ?? []),
-          weakest && !weakest.has_quorum,
-        ),
-        tile(
-          "Problems",
-          found ? found.filter(isFault).length : "…",
-          problems.data?.complete ? "in the whole cluster" : "some hosts have not reported yet",
-          found?.some(isFault),
-        ),
+        all ? stateTile("Hosts up", all, ["up", "drained"]) : pendingTile("Hosts up", hosts.members),
+        services ? stateTile("Healthy services", services, ["healthy"]) : pendingTile("Healthy services", instances),
+        voters.data ? voterTiles(voters.data) : [pendingTile("Leader", voters), pendingTile("Survives", voters)],
+        problems.data ? problemTile(problems.data, isAnyDown) : pendingTile("Problems", problems),
       ),
       problemCard(found ?? [], problems.isCurrent()),
       rollouts(),

@@ -1,8 +1,7 @@
 // All HTTP routes.
 
 import { h } from "../dom.js";
-import { matches } from "../format.js";
-import { followRoutes, nameOf, routeTable } from "../parts/route-list.js";
+import { followRoutes, matchesRoute, routeTable } from "../parts/route-list.js";
 import { param } from "../router.js";
 import { field, heading, hint, pending } from "../widgets.js";
 
@@ -12,13 +11,13 @@ const NO_ROUTES = "No routes yet. Add `[[http]]` with `names` and `service` to a
 export function routes(signal) {
   const list = followRoutes(signal);
   return () => [
-    heading("Routes", field("Name, service or host", "search")),
+    heading("Routes", field("Name, URL, service or host", "search")),
     h("section.card", {}, list.data ? content(list.data) : pending(list)),
   ];
 }
 
 /** @param {HttpRoute} route */
-const isFound = (route) => matches(param("search"), nameOf(route), route.service, route.include, ...route.publishers);
+const isFound = (route) => matchesRoute(route, param("search"));
 
 /** @param {HttpRoutes} list */
 function content(list) {

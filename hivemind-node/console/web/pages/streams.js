@@ -1,6 +1,6 @@
 // All streams, and one with its consumers, failed records and newest records.
 
-import { mayWrite } from "../access.js";
+import { mayReadAll, mayWrite, session } from "../access.js";
 import { post, v1 } from "../api.js";
 import { sampler, sparkline } from "../charts.js";
 import { action } from "../dialogs.js";
@@ -10,7 +10,7 @@ import { resource } from "../live.js";
 import { inRegion, regionChoice, tail } from "../parts/tail.js";
 import { go, here, param } from "../router.js";
 import { numberColumn, table, timeColumn } from "../table.js";
-import { badge, card, chips, field, heading, link, pending, tile } from "../widgets.js";
+import { badge, card, chips, field, heading, hint, link, pending, tile } from "../widgets.js";
 
 /** Each rate and each lag takes a request, so the list has them only for this many streams. */
 const MAX_CHARTED = 12;
@@ -35,6 +35,8 @@ function activity(signal, name, ms) {
   };
 }
 
+const isWhole = () => mayReadAll(param("region"));
+
 /** @type {Page} */
 function allStreams(signal) {
   /** @type {import("../live.js").Resource<{streams: Stream[]}>} */
@@ -52,6 +54,7 @@ function allStreams(signal) {
     h(
       "section.card",
       {},
+      hint(session.access && !isWhole() && "Streams for which you have no grant are left out."),
       all.data
         ? table(
             all.data.streams.filter(({ name }) => matches(param("search"), name)),
@@ -64,7 +67,7 @@ function allStreams(signal) {
               "Highest lag": { cell: (one) => chartsOf(one)?.lag(slowest(one)), order: (one) => slowest(one)?.lag },
               Consumers: (one) => one.consumers,
             },
-            "No such streams. Run `hivemind stream create orders --keep 1h`.",
+            isWhole() ? "No such streams. Run `hivemind stream create orders --keep 1h`." : "You may read no such stream.",
           )
         : pending(all),
     ),

@@ -14,6 +14,9 @@ import { drainButton } from "./host-list.js";
 
 export const NO_SERVICES = "No services yet. On a host, run `hivemind service create web --port 8080`.";
 
+const ONLY_ON_ITS_HOST =
+  "To drain or resume only one instance, run `hivemind service drain NAME:PORT` or `hivemind service resume NAME:PORT` on its host.";
+
 /** @param {Instance} instance */
 export const keyOf = ({ name, host, port, id }) => `${name}/${host}/${port}/${id ?? ""}`;
 
@@ -56,7 +59,7 @@ function buttons(instance) {
 /** @param {Instance[]} instances @param {"service" | "host"} by @param {string} ifEmpty */
 export function instanceTable(instances, by, ifEmpty) {
   const sorted = instances.toSorted((a, b) => Number(!a.reason) - Number(!b.reason) || (a.host < b.host ? -1 : 1));
-  return table(
+  const rows = table(
     sorted,
     keyOf,
     {
@@ -86,4 +89,6 @@ export function instanceTable(instances, by, ifEmpty) {
     },
     ifEmpty,
   );
+  const hasRemote = has("admin") && instances.some(({ host, member_id }) => member_id && host !== session.status?.name);
+  return [rows, hasRemote && h("footer.note", {}, h("span", {}, advice(ONLY_ON_ITS_HOST)))];
 }

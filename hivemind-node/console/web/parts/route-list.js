@@ -2,7 +2,7 @@
 
 import { v1 } from "../api.js";
 import { h } from "../dom.js";
-import { number } from "../format.js";
+import { matches, number } from "../format.js";
 import { resource } from "../live.js";
 import { href } from "../router.js";
 import { table } from "../table.js";
@@ -17,6 +17,22 @@ export const followRoutes = (signal, service) => resource(signal, v1(["http-rout
 
 /** @param {HttpRoute} route */
 export const nameOf = ({ server_name, path }) => server_name + path;
+
+/** Whether a request for a URL, a name or a path can get to this route. @param {HttpRoute} route @param {string} address */
+function covers({ server_name, path }, address) {
+  const [, host, wanted] = /^(?:\w+:\/\/)?([^/:?#]*)(?::\d+)?([^?#]*)/.exec(address.trim()) ?? [];
+  const name = host.toLowerCase().replace(/\.$/, "");
+  const hasName = name === server_name || (server_name.startsWith("*.") && name.endsWith(server_name.slice(1)));
+  if (!wanted) return hasName;
+  return (hasName || !name) && wanted.startsWith(path);
+}
+
+/** @param {HttpRoute} route @param {string} search */
+export const matchesRoute = (route, search) =>
+  covers(route, search) || matches(search, nameOf(route), route.service, route.include, ...route.publishers);
+
+/** A line breaks only after a dot or a slash. @param {string} name */
+const breakable = (name) => name.split(/(?<=[./])/).map((part) => [part, h("wbr")]);
 
 /** @param {HttpRoute} route */
 export const routeLink = (route) => h("a", { href: href("routes", { search: nameOf(route) }) }, nameOf(route));
@@ -76,11 +92,11 @@ export function routeTable(routes, ifEmpty) {
     routes.toSorted((a, b) => rankOf(stateOf(a)) - rankOf(stateOf(b))),
     (route) => `${nameOf(route)} ${route.digest}`,
     {
-      Route: (route) => h("span.mono", {}, nameOf(route)),
+      Route: (route) => h("span.mono.name", {}, breakable(nameOf(route))),
       Target: ({ service, include, redirect }) => [
         service && link("services", service),
         include && h("p.note", {}, `include ${include}`),
-        redirect && ["redirect to ", h("span.mono", {}, redirect)],
+        redirect && ["redirect to ", h("span.mono.name", {}, breakable(redirect))],
       ],
       Healthy: { cell: healthCell, order: (route) => (route.service ? route.healthy : undefined) },
       Publishers: ({ publishers }) => hostLinks(publishers),

@@ -26,6 +26,8 @@ export function tail(signal, stream, query, convert, kept = 500) {
   };
   const source = follow(signal, () => v1(["streams", stream, "records"], { ...position, allow_partial: "true" }), {
     open: () => (isOpen = true),
+    // The stream has none of the earlier records any more, for example because it was created again.
+    gap: () => items.splice(0),
     record: add,
     removed: add,
   });

@@ -295,6 +295,8 @@ struct RunRecord {
     /// Only if a target has ended.
     state: Option<String>,
     exit_status: Option<i32>,
+    /// Only if its command has started.
+    output_bytes: Option<u64>,
 }
 
 fn describe(region: &str, stream: &StreamName, record: &Record) -> TimelineEntry {
@@ -326,7 +328,10 @@ fn describe_run(record: &Record) -> TimelineEntry {
         release,
         state,
         exit_status,
+        output_bytes,
     } = serde_json::from_slice(&record.body).unwrap_or_default();
+    let is_untouched =
+        matches!(state.as_deref(), Some("cancelled" | "expired")) && output_bytes.is_none();
     let part = |number| {
         record
             .subject
@@ -346,9 +351,12 @@ fn describe_run(record: &Record) -> TimelineEntry {
         (Some(_), Some(status)) => {
             format!("the run {run} ended on {} with status {status}", part(0))
         }
+        (Some(state), None) if is_untouched => {
+            format!("the run {run} has left {} untouched: {state}", part(0))
+        }
         (Some(state), None) => format!("the run {run} ended on {}: {state}", part(0)),
     };
-    let failure = state.is_some() && exit_status != Some(0);
+    let failure = state.is_some() && exit_status != Some(0) && !is_untouched;
     let host = state.map(|_| part(0).to_owned());
     TimelineEntry {
         failure,
