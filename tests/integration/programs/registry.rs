@@ -227,7 +227,7 @@ fn a_command_runs_although_an_upgrade_has_replaced_the_cli_during_the_wait() {
     waiting
         .args(host.hivemind_command().get_args())
         .args(["lock", "a", "--", "sh", "-c", "exit 7"]);
-    let mut waiter = Process::spawn(&mut waiting);
+    let waiter = Process::spawn(&mut waiting);
     folder.close().unwrap();
     holder.signal(Signal::TERM);
     assert_eq!(waiter.wait(), Some(7));

@@ -132,23 +132,25 @@ fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest 
             .for_subject(subject)
             .post()
             .content("application/octet-stream", line.clone()),
-        _ => {
-            let record = |line: &Vec<u8>| {
-                let (text, base64) = match std::str::from_utf8(line) {
-                    Ok(text) => (Some(text.to_owned()), None),
-                    Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
-                };
-                NewRecord {
-                    subject: subject.to_owned(),
-                    text,
-                    base64,
-                    ..NewRecord::default()
-                }
-            };
-            records.clone().post().json(&RecordBatch {
-                records: lines.iter().map(record).collect(),
-            })
+        _ => records.clone().post().json(&batch_of(subject, lines)),
+    }
+}
+
+fn batch_of(subject: &str, lines: &[Vec<u8>]) -> RecordBatch {
+    let record = |line: &Vec<u8>| {
+        let (text, base64) = match std::str::from_utf8(line) {
+            Ok(text) => (Some(text.to_owned()), None),
+            Err(_) => (None, Some(data_encoding::BASE64.encode(line))),
+        };
+        NewRecord {
+            subject: subject.to_owned(),
+            text,
+            base64,
+            ..NewRecord::default()
         }
+    };
+    RecordBatch {
+        records: lines.iter().map(record).collect(),
     }
 }
 
@@ -223,7 +225,6 @@ mod tests {
 
     #[test]
     fn a_request_is_never_larger_than_the_bounds_of_its_lines() {
-        let route = routes::records("log");
         let subject = "a.\"b\"";
         for line in [
             &b""[..],
@@ -234,7 +235,9 @@ mod tests {
         ] {
             let lines = vec![line.repeat(50); 100];
             let bound = 100 * json_bytes(subject, &lines[0]) + r#"{"records":[]}"#.len();
-            let size = request_for(&route, subject, &lines).body.len();
+            let size = serde_json::to_vec(&batch_of(subject, &lines))
+                .unwrap()
+                .len();
             assert!(
                 size <= bound && bound < 2 * size,
                 "{line:?}: {size} of {bound}"
