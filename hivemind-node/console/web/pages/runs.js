@@ -64,11 +64,13 @@ function oneRun(signal) {
   const targets = new Map();
   /** @type {{run?: Run, next?: number, more?: boolean, unreachable?: string[], targets?: RunTarget[], received?: Record<string, number>, refusal?: string}} */
   let detail = {};
+  let failure = "";
   void repeat(signal, INTERVAL_MS, async () => {
     if (detail.refusal || (detail.run && !detail.more && openTargets(detail.run) === 0)) return sleep(60_000);
     detail = await get(v1(["runs", id], { after: detail.next, wait: "1s" }), signal).catch((error) => {
+      failure = messageOf(error);
       if (statusOf(error) !== 404 && statusOf(error) !== 403) throw error;
-      return { refusal: messageOf(error) };
+      return { refusal: failure };
     });
     for (const target of detail.targets ?? []) targets.set(target.host, target);
   });
@@ -81,7 +83,7 @@ function oneRun(signal) {
   };
   return () => {
     const { run, unreachable, received } = detail;
-    if (!run) return [heading(`Run ${id}`), pending(detail)];
+    if (!run) return [heading(`Run ${id}`), pending({ refusal: failure })];
     const rows = [...targets.values()].toSorted((a, b) => rankOfTarget(a) - rankOfTarget(b) || (a.host < b.host ? -1 : 1));
     const isWritable = mayWrite("", "runs");
     const chosen = param("host") || currentHost(rows, output?.host);
