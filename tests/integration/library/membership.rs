@@ -7,8 +7,8 @@ use hivemind_core::cluster_state::NeighborhoodLimits;
 use hivemind_core::wire::command::Refusal;
 use hivemind_node::testing::TestClusterOptions;
 use hivemind_node::{
-    Condition, Grants, JoinToken, JoinTokenRequest, MemberEvent, MemberWatch, MembershipError,
-    Node, NodeBuilder, Right, Section, Settings, View,
+    Condition, Grants, JoinToken, JoinTokenRequest, Member, MemberEvent, MemberWatch,
+    MembershipError, Node, NodeBuilder, Right, Section, Settings, View,
 };
 use hivemind_test_support::wait::within;
 use serde::{Deserialize, Serialize};
@@ -135,13 +135,14 @@ async fn a_node_without_a_role_sees_all_members_with_their_sections() {
     listed.sort();
     let all = cluster.nodes.keys().map(String::as_str).chain(["reader"]);
     assert_eq!(listed, Vec::from_iter(all.map(|name| format!("up {name}"))));
-    for member in watch
-        .members()
-        .filter(|member| member.name().starts_with('h'))
-    {
-        assert_eq!(member.section(), Some(Load(1)), "{}", member.name());
-        let address = cluster.nodes[member.name()].local_addr();
-        assert_eq!(member.address(), Some(address));
+    for name in &hosts {
+        let is_named = |member: &&Member| member.name() == name;
+        // A section that is still on its way follows as a change.
+        while watch.members().find(is_named).unwrap().section() != Some(Load(1)) {
+            within(name, watch.next()).await.unwrap();
+        }
+        let address = watch.members().find(is_named).unwrap().address();
+        assert_eq!(address, Some(cluster.nodes[name].local_addr()));
     }
     assert!(reader.view().unwrap().has_all_members());
     assert!(!cluster.nodes["h23"].view().unwrap().has_all_members());
