@@ -4,6 +4,7 @@ import json
 
 from browser import console_row
 from connections import Http, Nats, Request, encoded
+from harness import until
 from rows import Row, Task
 from servers import Hivemind, JetStream, soon
 
@@ -170,6 +171,9 @@ def nats_pull(jetstream: JetStream, size: int, stream: str, is_durable: bool) ->
     reader = {"name": name, "ack_policy": "none", "num_replicas": 1, "mem_storage": True}
     config = {"durable_name": name, "ack_policy": "explicit"} if is_durable else reader
     nats.api(f"CONSUMER.CREATE.{stream}.{name}", {"stream_name": stream, "config": config})
+    # A new consumer needs a moment until it answers.
+    until(lambda: nats.api(f"CONSUMER.INFO.{stream}.{name}"))
+    jetstream.settle()
     count = 0
     with jetstream.timed():
         for start in range(0, size, BATCH):

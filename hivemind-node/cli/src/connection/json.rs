@@ -34,6 +34,10 @@ pub(crate) fn parse_entries<T: DeserializeOwned>(
 
 /// The same JSON, with each control character of its strings as [`Printable`] shows it.
 fn escape_controls(json: &str) -> Cow<'_, str> {
+    // The usual case needs no look at single bytes.
+    if json.is_ascii() && memchr::memchr2(b'\\', 0x7f, json.as_bytes()).is_none() {
+        return Cow::Borrowed(json);
+    }
     let mut escaped = String::new();
     let mut rest = json;
     while let Some(at) = rest.bytes().position(|byte| byte == b'\\' || byte > b'~') {
@@ -84,6 +88,7 @@ mod tests {
     fn each_way_to_write_a_control_character_is_escaped_and_other_text_stays() {
         let strings = [
             r#""plain""#,
+            "\"\u{7f}\"",
             r#""\n\r\t\b\f\u001b\u009B\u202e""#,
             "\"\u{7f}\u{9b}\u{202e}\"",
             r#""\\n \\\n \\u001b \" \/ é \u00e9 😀 \ud83d\ude00""#,

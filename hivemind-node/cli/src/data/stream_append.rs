@@ -1,14 +1,16 @@
 //! `hivemind stream append`: sends the lines of standard input as records.
 
 use std::cell::Cell;
-use std::io::IsTerminal as _;
+use std::io::{BufRead as _, BufReader, IsTerminal as _, Read as _, Stdin};
 
 use hivemind_api::model::{EventCount, NewRecord, RecordBatch, Written};
 use hivemind_client::internal::ApiRequest;
 use hivemind_client::internal::routes::{self, Route};
 use hivemind_core::regions::{MAX_BODY_BYTES, StreamName};
 use serde_json::json;
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader, Stdin};
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
 
 use super::queue::events_text;
 use crate::connection::client::ApiClient;
@@ -31,14 +33,12 @@ pub(super) async fn append(
     subject: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let records = routes::records(stream);
-    let write = async |lines: &[Vec<u8>]| {
-        client
-            .write::<Written>(request_for(&records, subject, lines))
-            .await
-            .map_err(mention_queue)
+    let write = async |request| {
+        let written = client.write::<Written>(request).await;
+        written.map_err(mention_queue)
     };
-    let (count, last) = send_input("written", subject, write).await?;
+    let requests = read_requests(routes::records(stream), subject.to_owned());
+    let (count, last) = send_input("written", requests, write).await?;
     printer.result(
         &json!({ "count": count, "revision": last.revision }),
         |_| {
@@ -69,17 +69,14 @@ pub(super) async fn queue(
     subject: &str,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let path = routes::queue(stream);
     let has_answered = Cell::new(false);
-    let write = async |lines: &[Vec<u8>]| {
+    let write = async |request| {
         client
-            .write_across_restart::<EventCount>(
-                request_for(&path, subject, lines),
-                has_answered.replace(true),
-            )
+            .write_across_restart::<EventCount>(request, has_answered.replace(true))
             .await
     };
-    let (count, _) = send_input("queued", subject, write).await?;
+    let requests = read_requests(routes::queue(stream), subject.to_owned());
+    let (count, _) = send_input("queued", requests, write).await?;
     printer.result(
         &EventCount {
             count: count as u64,
@@ -88,13 +85,36 @@ pub(super) async fn queue(
     )
 }
 
+/// Requests, each with the number of its lines.
+type Requests = mpsc::Receiver<Result<(usize, ApiRequest), CliError>>;
+
+/// Turns standard input into requests. It prepares one while the one before is on its way.
+fn read_requests(records: Route, subject: String) -> Requests {
+    let (sender, requests) = mpsc::channel(1);
+    let runtime = Handle::current();
+    let read = move || {
+        let mut input = LineReader::new();
+        while let Ok(permit) = runtime.block_on(sender.reserve()) {
+            match input.next_batch(&subject) {
+                Ok(lines) if lines.is_empty() => return,
+                Ok(lines) => {
+                    permit.send(Ok((lines.len(), request_for(&records, &subject, &lines))))
+                }
+                Err(error) => return permit.send(Err(error)),
+            }
+        }
+    };
+    // Not supervised: it only reads and encodes, and reports each error.
+    spawn_blocking(read);
+    requests
+}
+
 /// Sends standard input in batches. Returns the number of lines, and the last response.
 async fn send_input<T>(
     verb: &'static str,
-    subject: &str,
-    send: impl AsyncFn(&[Vec<u8>]) -> Result<T, CliError>,
+    mut requests: Requests,
+    send: impl AsyncFn(ApiRequest) -> Result<T, CliError>,
 ) -> Result<(usize, T), CliError> {
-    let mut input = LineReader::new();
     // A person who types the lines needs the terminal.
     let progress = if std::io::stdin().is_terminal() {
         ProgressCount::default()
@@ -103,7 +123,7 @@ async fn send_input<T>(
     };
     let mut count = 0;
     let mut last = None;
-    loop {
+    while let Some(next) = requests.recv().await {
         let explain = move |error: CliError| {
             if count > 0 {
                 error.after(&format!(
@@ -113,16 +133,13 @@ async fn send_input<T>(
                 error
             }
         };
-        let lines = input.next_batch(subject).await.map_err(explain)?;
-        if lines.is_empty() {
-            return last
-                .map(|last| (count, last))
-                .ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()));
-        }
-        last = Some(send(&lines).await.map_err(explain)?);
-        count += lines.len();
-        progress.add(lines.len() as u64);
+        let (lines, request) = next.map_err(explain)?;
+        last = Some(send(request).await.map_err(explain)?);
+        count += lines;
+        progress.add(lines as u64);
     }
+    last.map(|last| (count, last))
+        .ok_or_else(|| CliError::Usage("standard input has no lines".to_owned()))
 }
 
 fn request_for(records: &Route, subject: &str, lines: &[Vec<u8>]) -> ApiRequest {
@@ -172,18 +189,18 @@ impl LineReader {
     fn new() -> Self {
         // This fails if the input is not a pipe.
         let _ = rustix::pipe::fcntl_setpipe_size(std::io::stdin(), BUFFER_BYTES);
-        LineReader(BufReader::with_capacity(BUFFER_BYTES, tokio::io::stdin()))
+        LineReader(BufReader::with_capacity(BUFFER_BYTES, std::io::stdin()))
     }
 
     /// Waits for a line, and also returns those that have already arrived. Empty at the end.
-    async fn next_batch(&mut self, subject: &str) -> Result<Vec<Vec<u8>>, CliError> {
-        let Some(first) = self.next_line().await? else {
+    fn next_batch(&mut self, subject: &str) -> Result<Vec<Vec<u8>>, CliError> {
+        let Some(first) = self.next_line()? else {
             return Ok(Vec::new());
         };
         let mut bytes = json_bytes(subject, &first);
         let mut lines = vec![first];
         while lines.len() < MAX_LINES
-            && let Some(length) = self.0.buffer().iter().position(|byte| *byte == b'\n')
+            && let Some(length) = memchr::memchr(b'\n', self.0.buffer())
         {
             let line = &self.0.buffer()[..length];
             bytes += json_bytes(subject, line);
@@ -196,12 +213,11 @@ impl LineReader {
         Ok(lines)
     }
 
-    async fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
+    fn next_line(&mut self) -> Result<Option<Vec<u8>>, CliError> {
         let mut line = Vec::new();
         let read = (&mut self.0)
             .take(MAX_BODY_BYTES as u64 + 1)
-            .read_until(b'\n', &mut line)
-            .await;
+            .read_until(b'\n', &mut line);
         read.map_err(|error| CliError::Usage(format!("cannot read standard input: {error}")))?;
         if line.is_empty() {
             return Ok(None);
