@@ -42,11 +42,14 @@ pub(super) fn write_all(out: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<boo
         })
         .flatten();
     let out = terminal.as_ref().map_or(out, AsFd::as_fd);
+    // A file has no reader that could stop.
+    let is_file = has_type(out, FileType::RegularFile);
+    let limit = if is_file { usize::MAX } else { CHUNK_BYTES };
     while !bytes.is_empty() {
         let written = match poll(&mut [PollFd::new(&out, PollFlags::OUT)], Some(&FULL_PAUSE)) {
             Ok(0) if stop_signals::has_arrived() => return Ok(false),
             Ok(0) | Err(Errno::INTR) => continue,
-            _ => write(out, &bytes[..bytes.len().min(CHUNK_BYTES)]),
+            _ => write(out, &bytes[..bytes.len().min(limit)]),
         };
         match written {
             Ok(length) => bytes = &bytes[length..],
@@ -71,5 +74,9 @@ pub(super) fn has_unread(out: BorrowedFd<'_>) -> bool {
 }
 
 pub(super) fn is_pipe(out: BorrowedFd<'_>) -> bool {
-    fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == FileType::Fifo)
+    has_type(out, FileType::Fifo)
+}
+
+fn has_type(out: BorrowedFd<'_>, wanted: FileType) -> bool {
+    fstat(out).is_ok_and(|status| FileType::from_raw_mode(status.st_mode) == wanted)
 }

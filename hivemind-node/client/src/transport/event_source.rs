@@ -1,14 +1,20 @@
 //! Receives the server-sent events of a node (HTML standard, section 9.2).
 
+use std::borrow::Cow;
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::BytesMut;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
+use tokio::task::yield_now;
 use tokio::time::timeout;
 
 /// The maximum size of an event: enough for a page of 1,000 configs.
 const MAX_EVENT_BYTES: usize = 64 << 20;
+/// Parts of the body that have arrived together are taken at once, up to this size.
+const GATHERED_BYTES: usize = 64 << 10;
 /// The timeout between two messages. Nodes send a keep-alive every 10 s.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -65,6 +71,22 @@ impl EventSource {
             if let Ok(data) = frame.into_data() {
                 self.buffer.extend_from_slice(&data);
             }
+            self.gather().await;
+        }
+    }
+
+    /// Takes further parts without waiting for the node, so that a caller can handle many events
+    /// at once. The next read finds the end of the body again.
+    async fn gather(&mut self) {
+        while self.buffer.len() < GATHERED_BYTES {
+            // The task of the connection passes on one part at a time.
+            yield_now().await;
+            let mut context = Context::from_waker(Waker::noop());
+            let Poll::Ready(Some(Ok(frame))) = pin!(self.body.frame()).poll(&mut context) else {
+                return;
+            };
+            self.buffer
+                .extend_from_slice(&frame.into_data().unwrap_or_default());
         }
     }
 
@@ -77,7 +99,10 @@ impl EventSource {
             };
             let block = self.buffer.split_to(self.searched + end + 2);
             self.searched = 0;
-            if let Some(event) = ServerSentEvent::parse(&String::from_utf8_lossy(&block)) {
+            // This check is much faster than the conversion.
+            let text =
+                str::from_utf8(&block).map_or_else(|_| String::from_utf8_lossy(&block), Cow::from);
+            if let Some(event) = ServerSentEvent::parse(&text) {
                 return Some(event);
             }
         }
