@@ -190,8 +190,9 @@ def source_of_import(hive: Hivemind) -> int:
 
 
 def import_services(hive: Hivemind, size: int) -> int:
-    file = hive.folder / "services.hcl"
-    file.write_text("".join(f'service {{ name = "app{number}" port = 80 check {{ ttl = "10m" }} }}\n' for number in range(size)))
+    """An import does not write a deleted file again, so each round has new names."""
+    file, name = hive.folder / "services.hcl", f"app-{hive.new_name()}"
+    file.write_text("".join(f'service {{ name = "{name}-{number}" port = 80 check {{ ttl = "10m" }} }}\n' for number in range(size)))
     hive.call("import", "consul", file, "--apply", "--consul-address", f"127.0.0.1:{source_of_import(hive)}")
     soon(lambda: count_services(hive, "app") == size)
     return remove_host_files(hive, hive.leader)
@@ -251,7 +252,7 @@ ROWS = [
     Row("http-deregister", 30, changes(BY_NAME, times_removal=True), changes(AS_IN_CONSUL, times_removal=True), has_large_peers=False),
     Row("http-failed-check", 100, failed_check, failed_check),
     Row("cli-import-consul", 100, import_services),
-    Row("file-routes", 100, publish_routes),
-    Row("cli-routes", 100, list_routes),
-    console_row("routes", 100, fill_routes, "routes", ".example.org"),
+    Row("file-routes", 25, publish_routes),
+    Row("cli-routes", 25, list_routes),
+    console_row("routes", 25, fill_routes, "routes", ".example.org"),
 ]
