@@ -85,8 +85,8 @@ pub(super) async fn queue(
     )
 }
 
-/// Requests, each with the number of its lines.
-type Requests = mpsc::Receiver<Result<(usize, ApiRequest), CliError>>;
+/// Requests, each with the number of its lines. Only `None` says that the input has ended.
+type Requests = mpsc::Receiver<Result<Option<(usize, ApiRequest)>, CliError>>;
 
 /// Turns standard input into requests. It prepares one while the one before is on its way.
 fn read_requests(records: Route, subject: String) -> Requests {
@@ -96,15 +96,16 @@ fn read_requests(records: Route, subject: String) -> Requests {
         let mut input = LineReader::new();
         while let Ok(permit) = runtime.block_on(sender.reserve()) {
             match input.next_batch(&subject) {
-                Ok(lines) if lines.is_empty() => return,
+                Ok(lines) if lines.is_empty() => return permit.send(Ok(None)),
                 Ok(lines) => {
-                    permit.send(Ok((lines.len(), request_for(&records, &subject, &lines))))
+                    let request = request_for(&records, &subject, &lines);
+                    permit.send(Ok(Some((lines.len(), request))));
                 }
                 Err(error) => return permit.send(Err(error)),
             }
         }
     };
-    // Not supervised: it only reads and encodes, and reports each error.
+    // Not supervised: the receiver notices if it ends early.
     spawn_blocking(read);
     requests
 }
@@ -123,7 +124,7 @@ async fn send_input<T>(
     };
     let mut count = 0;
     let mut last = None;
-    while let Some(next) = requests.recv().await {
+    loop {
         let explain = move |error: CliError| {
             if count > 0 {
                 error.after(&format!(
@@ -133,7 +134,11 @@ async fn send_input<T>(
                 error
             }
         };
-        let (lines, request) = next.map_err(explain)?;
+        let next = requests.recv().await;
+        let next = next.expect("the reader sends the end of the input, unless it has panicked");
+        let Some((lines, request)) = next.map_err(explain)? else {
+            break;
+        };
         last = Some(send(request).await.map_err(explain)?);
         count += lines;
         progress.add(lines as u64);
