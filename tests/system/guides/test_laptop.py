@@ -41,6 +41,18 @@ def test_a_colleague_sees_hosts_services_and_problems_and_no_key() -> None:
         reader.follow()
 
 
+def test_the_secrets_of_a_teammate_stop_working() -> None:
+    with Reader("docs/guides/offboarding.md") as reader:
+        reader.cluster("eu1")
+        reader.sh("eu1", "hivemind credential create anna --right read > anna; cp admin-credential former-admin")
+        for file in ["anna", "former-admin"]:
+            reader.wait("eu1", f"hivemind members --credential-file {file}")
+        reader.follow()
+        reader.wait("eu1", "hivemind members --credential-file admin-credential")
+        for file in ["anna", "former-admin"]:
+            reader.wait("eu1", f"! hivemind members --credential-file {file}")
+
+
 def test_the_key_on_another_machine_opens_both_kinds_of_backups() -> None:
     with Reader("docs/guides/backups.md", varying=[r"(?<=bytes )\d+"]) as reader:
         reader.cluster("eu1")
