@@ -11,6 +11,8 @@ from reader import Reader
 SLOW_DRAIN = r"for its clients(?: \w+ \| \[\w+\] warning: no confirmation of the drain from \w+(?:, \w+)*)*"
 #: There, the check of a broken release can also time out, or end after the rollout.
 SLOW_CHECK = r"the check of web:8080 (?:fails: .*?|has no new result); web stays"
+#: The number of requests before a rollout stops depends on their timing.
+REQUEST_COUNTS = r"answered \d+ of \d+ requests with 500; the others \d+ of \d+"
 #: The pages name no CA, and a test must never use the default one.
 HIVEMIND_WITH_PEBBLE = """hivemind() {{
     if [ "$1 $2" = "acme enable" ]; then
@@ -18,14 +20,38 @@ HIVEMIND_WITH_PEBBLE = """hivemind() {{
     fi
     command hivemind "$@"
 }}"""
-#: Version 2.1 lacks its pages.
+#: Version 2.1 lacks its pages. In version 2.3, the unit `web` passes its health check, and fails all other requests.
 DEPLOY = """#!/bin/sh -e
+override=/run/systemd/system/web.service.d/failing.conf
 if [ "$1" = 2.1 ]; then
     rm /srv/web/*
+elif [ "$1" = 2.3 ]; then
+    install -D -m 644 /dev/stdin $override <<'END'
+[Service]
+ExecStart=
+ExecStart=/usr/bin/python3 /usr/local/lib/failing-web.py
+END
+    systemctl daemon-reload
+    systemctl restart web
+elif [ -e $override ]; then
+    rm $override
+    systemctl daemon-reload
+    systemctl restart web
 else
     mkdir -p /srv/web
     echo "Hello from $(hostname)" | tee /srv/web/health > /srv/web/index.html
 fi
+"""
+FAILING_WEB = """
+import http.server
+
+class Web(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200 if self.path == "/index.html" else 500)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+http.server.ThreadingHTTPServer(("", 8080), Web).serve_forever()
 """
 CHAT = """
 import http.server, json, ssl
@@ -62,6 +88,7 @@ def surround(reader: Reader, *names: str) -> None:
     reader.sh("chat", "systemd-run python3 /run/shared/chat.py")
     for name in names:
         reader.sh(name, f"printf %s {shlex.quote(DEPLOY)} | install /dev/stdin /usr/local/bin/deploy")
+        reader.sh(name, f"printf %s {shlex.quote(FAILING_WEB)} | install -D -m 644 /dev/stdin /usr/local/lib/failing-web.py")
         reader.sh(name, "cat /run/shared/public.pem >> /etc/ssl/certs/ca-certificates.crt")
     reader.wait(names[0], "curl --silent https://chat.example.org/")
 

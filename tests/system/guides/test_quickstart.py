@@ -1,12 +1,16 @@
 import os
 
-from harness.manual import Command, File, Heading, blocks_of, commands_of, steps_of
+from harness.manual import Command, File, Heading, blocks_of, steps_of
 from health import wait_until_nothing_warns
 from reader import Reader
-from surroundings import SLOW_CHECK, SLOW_DRAIN, PublicCa, remove_nginx, surround
+from surroundings import REQUEST_COUNTS, SLOW_DRAIN, PublicCa, remove_nginx, surround
 
 PAGE = "docs/guides/quickstart.md"
 MACHINES = ["eu1", "eu2", "eu3"]
+#: Over HTTP/2, curl 7.88 fails at a reload of nginx.
+REQUEST = "curl --silent --http1.1 --resolve www.example.org:443:192.0.2.1 https://www.example.org/"
+#: At most 50 requests a second, for at most five minutes.
+START_VISITORS = f"systemd-run --unit visitors timeout 300 sh -c 'while sleep 0.1; do {REQUEST}?[1-5] > /dev/null; done'"
 #: Prints the mode and name of each file with a private key.
 LIST_KEYS = "grep -rlsZ 'PRIVATE KEY' /var/lib/hivemind /etc/nginx /run/hivemind-nginx | xargs -0 stat -c '%a %n'"
 
@@ -30,7 +34,7 @@ def test_one_machine_serves_a_request_after_six_commands_and_one_file() -> None:
 
 
 def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme() -> None:
-    with Reader(PAGE, "README.md", installed=False, varying=[SLOW_CHECK, SLOW_DRAIN]) as reader:
+    with Reader(PAGE, "README.md", installed=False, varying=[REQUEST_COUNTS, SLOW_DRAIN]) as reader:
         surround(reader, *MACHINES)
         remove_nginx(reader, *MACHINES)
         ca = PublicCa(reader, proxy="eu2", clients=MACHINES)
@@ -45,16 +49,18 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
         assert ca.issued() == 1
         reader.wait("eu1", "hivemind run --service web --dry-run | xargs", "eu1 eu2 eu3")
 
-        reader.events["eu3 loses its power."] = reader.machines["eu3"].cut_power
-        reader.follow(until="deploy 2.1")
+        reader.follow(until="--release 2.3")
         assert "/hooks/SECRET" in (reader.shared / "chat").read_text()
-        # eu3 may have been a leader.
-        reader.wait("eu1", "hivemind kv set probe 1")
-        reader.wait("eu1", "hivemind services", "failed at")
+        reader.sh("eu1", "hivemind run --rollout web --release 2.0 --drain-time 1s -- deploy 2.0")
+        reader.sh("eu1", START_VISITORS)
+        reader.follow(until="hivemind rollback")
+        reader.sh("eu1", "systemctl stop visitors")
+        reader.wait("eu1", f"{REQUEST}?[1-20] | grep --count 'Hello from eu[23]'", "20")
+        for name in ["eu2", "eu3"]:
+            reader.sh(name, "test ! -e /run/systemd/system/web.service.d/failing.conf")
+
+        reader.events["eu3 loses its power."] = reader.machines["eu3"].cut_power
         reader.follow()
-        # The reader would repeat a request until it reaches eu2. Over HTTP/2, curl 7.88 fails at a reload of nginx.
-        request = commands_of("README.md")[-1].line
-        assert reader.sh("eu1", f"{request}?[1-20] --http1.1").count("Hello from eu2") == 20
 
         if "LONG_TESTS" in os.environ:
             [message] = blocks_of(PAGE, "text")
@@ -62,5 +68,5 @@ def test_the_archive_is_enough_for_the_quick_start_and_the_story_of_the_readme()
 
         ca.stop()
         reader.machines["eu3"].power_on()
-        reader.wait("eu1", request.replace("192.0.2.1", "192.0.2.3"), "Hello from eu3")
+        reader.wait("eu1", REQUEST.replace("192.0.2.1", "192.0.2.3"), "Hello from eu3")
         assert_keys_are_private(reader, "eu3")
