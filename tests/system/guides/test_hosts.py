@@ -17,6 +17,7 @@ def test_a_host_is_added_drained_replaced_and_removed() -> None:
         reader.follow(until="Remove a host")
         reader.wait("eu1", "hivemind member show web1", "reachable")
         reader.follow(until="Install kernel updates")
+        reader.wait("eu1", """hivemind members --json | jq -e '[.members[].name] == ["eu1"]'""")
         # test_reboots.py follows the rest.
         reader.skip()
 
@@ -24,9 +25,13 @@ def test_a_host_is_added_drained_replaced_and_removed() -> None:
 def test_an_ephemeral_host_leaves_and_joins_by_itself() -> None:
     with Reader("docs/guides/ephemeral-hosts.md") as reader:
         reader.cluster("eu1")
-        reader.follow(until="systemctl stop")
-        reader.wait_for_daemon("web1")
         reader.follow()
+        reader.wait_for_daemon("web1")
+        list_members = "hivemind members --json | jq -c '[.members[].name]'"
+        reader.sh("web1", "systemctl stop hivemind")
+        reader.wait("eu1", list_members, '["eu1"]')
+        reader.sh("web1", "systemctl start hivemind")
+        reader.wait("eu1", list_members, '["eu1","web1"]')
 
         as_daemon = "setpriv --reuid hivemind --regid hivemind --clear-groups"
         reader.sh("web1", "chmod 600 /etc/hivemind/join-token")

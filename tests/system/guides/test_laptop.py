@@ -54,10 +54,11 @@ def test_the_secrets_of_a_teammate_stop_working() -> None:
 
 
 def test_the_key_on_another_machine_opens_both_kinds_of_backups() -> None:
-    with Reader("docs/guides/backups.md", varying=[r"(?<=bytes )\d+"]) as reader:
+    with Reader("docs/guides/backups.md") as reader:
         reader.cluster("eu1")
         reader.sh("eu1", "hivemind kv set settings/colour blue")
         reader.follow()
+        reader.sh("laptop", "hivemind backup verify cluster.backup.age --identity-file backup-key | grep 'kv  *table  *1 '")
         reader.sh("eu1", "scp -q $(ls /var/lib/hivemind-backups/* | head -n 1) laptop:nightly")
         reader.sh("laptop", "hivemind backup verify nightly --identity-file backup-key --json | jq -e .encrypted")
 

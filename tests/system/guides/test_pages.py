@@ -30,6 +30,15 @@ def test_a_test_types_all_commands(guide: Path) -> None:
     assert is_typed or not commands_of(guide), "add a test with a `Reader`"
 
 
+def test_the_path_for_a_site_needs_no_word_of_larger_setups() -> None:
+    path = Path("docs/README.md").read_text().partition("\n## Run a site")[2].partition("\n## ")[0]
+    pages = re.findall(r"\]\((.*?)\)", path)
+    assert len(pages) > 5
+    for page in pages:
+        text = re.sub(r"\]\(.*?\)", "", Path("docs", page).read_text())
+        assert re.findall(r"\b(?:region|registry|ship|feature)s?\b", text, re.IGNORECASE) == [], page
+
+
 @pytest.mark.parametrize("block", ["sh\nls", "\nsome output", "text\nhivemind members", "text\neu1$ ls"])
 def test_commands_in_another_kind_of_block_are_found(block: str) -> None:
     assert untyped_blocks(f"```{block}\n```")

@@ -136,6 +136,7 @@ class Shop:
         assert traffic.releases == {self.commit("HEAD~")}
         self.assert_all_run(self.commit("HEAD~"), *MACHINES)
         self.assert_all_have_the_secret()
+        self.reader.wait("eu1", "hivemind routes | grep --count 'eu1, eu2, eu3 .* 3 of 3'", "5")
         self.reader.sh("eu2", "systemctl is-active shop-nightly.timer")
         self.reader.sh("eu1", f"! {read_as_lost_machine}")
         self.reader.wait("eu1", "curl --silent --head --connect-to ::eu2 https://gifts.example.org/", "location: https://www.example.org/")
