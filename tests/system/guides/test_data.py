@@ -11,6 +11,7 @@ def test_keys_streams_and_queues_work_with_the_tool_and_with_curl() -> None:
     with Reader("docs/guides/keys-and-streams.md", varying=REVISIONS) as reader:
         reader.cluster("eu1")
         reader.follow()
+        reader.type("eu1$ hivemind queue show\n0 waiting, 0 set aside\neu1$ hivemind queue list\nHOST … eu1 0 0 …")
 
 
 def test_programs_use_the_registry_without_a_credential() -> None:

@@ -2,6 +2,15 @@ from health import wait_until_nothing_warns
 from reader import Reader
 
 AS_NOBODY = "setpriv --reuid nobody --regid nogroup"
+RELOAD = """
+web1$ printf '# Labels\\nlabels = ["edge"]\\n' > /etc/hivemind/conf.d/labels.toml
+web1$ hivemind reload
+SETTING  OLD  NEW       IN USE
+labels   []   ["edge"]  now
+web1$ hivemind config labels
+SETTING  VALUE     ORIGIN
+labels   ["edge"]  /etc/hivemind/conf.d/labels.toml:2
+"""
 
 
 def test_hosts_with_the_same_files_join_by_themselves_and_nothing_warns() -> None:
@@ -12,9 +21,9 @@ def test_hosts_with_the_same_files_join_by_themselves_and_nothing_warns() -> Non
         reader.sh("web1", "systemctl enable --now hivemind")
         assert reader.sh("web1", "systemctl is-active hivemind || true") == "inactive\n", "there is nothing to start with"
 
-        reader.follow(until="Show and reload the settings")
-        wait_until_nothing_warns(reader, "eu1", "eu2", "eu3", "web1")
         reader.follow()
+        wait_until_nothing_warns(reader, "eu1", "eu2", "eu3", "web1")
+        reader.type(RELOAD)
 
         for name in ["eu1", "web1"]:
             reader.wait(name, f"{AS_NOBODY} --groups hivemind hivemind members", "eu2")

@@ -20,6 +20,18 @@ cp /usr/bin/hivemind /run/shared
 for name in hivemind hivemind-node; do ln -s /run/shared/hivemind package/usr/bin/$name; done
 dpkg-deb --build package hivemind.deb
 """
+RESULTS_ABOARD = """
+laptop$ hivemind runs show 1.8
+…
+HOST     STATE                SINCE                 REACHABLE  OUTPUT  DETAIL
+aurora1  done, exit status 0  2027-01-01T12:49:34Z  yes        299 B
+aurora2  done, exit status 0  2027-01-01T12:49:36Z  yes        299 B
+laptop$ hivemind runs logs 1.8
+…
+aurora1 | Setting up hivemind …
+aurora2 | Setting up hivemind …
+run 1.8: 2 of 2 hosts succeeded
+"""
 
 
 def test_a_colleague_sees_hosts_services_and_problems_and_no_key() -> None:
@@ -87,5 +99,6 @@ def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
             reader.wait("eu1", "hivemind run --site aurora --dry-run", name)
             daemons[name] = reader.sh(name, show_daemon)
         reader.follow()
+        reader.type(RESULTS_ABOARD)
         for name, former in daemons.items():
             assert reader.sh(name, show_daemon) != former

@@ -5,6 +5,24 @@ from pathlib import Path
 from harness.manual import blocks_of
 from reader import Reader
 
+RESTART_THE_OTHERS = """
+eu1$ until hivemind voters --can-stop stock2; do sleep 1; done
+…
+stock2 can stop
+stock2$ kill $!; wait; stock_ledger run stock2 2 &>> log &
+eu1$ until hivemind voters --can-stop stock3; do sleep 1; done
+…
+stock3 can stop
+stock3$ kill $!; wait; stock_ledger run stock3 2 &>> log &
+"""
+VERIFY_BACKUP = """
+eu1$ hivemind backup verify cluster.backup
+cluster.backup is intact, and not encrypted
+…
+STATE MACHINE  SIZE       POSITION  LAST COMMAND
+ledger         …
+"""
+
 
 def test_the_ledger_goes_through_a_second_version_lost_hosts_and_a_restore() -> None:
     with Reader("docs/guides/operating-a-program.md") as reader:
@@ -12,7 +30,11 @@ def test_the_ledger_goes_through_a_second_version_lost_hosts_and_a_restore() -> 
         reader.follow(until="for host in")
         for name in ["stock1", "stock2", "stock3"]:
             reader.boot(name)
+        reader.events["You restart stock2 and stock3 in the same way."] = lambda: reader.type(RESTART_THE_OTHERS)
+        reader.follow(until="scp -q cluster.backup")
+        reader.type(VERIFY_BACKUP)
         reader.follow()
+        reader.type("stock5$ stock_ledger take lamps 4\n3 in stock, so nothing was taken")
 
 
 def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() -> None:

@@ -27,6 +27,7 @@ def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> No
         reader.follow(until="token create --site")
         reader.wait("oslo1", "hivemind voters --can-stop oslo1")
         reader.follow(until="Set up a ship")
+        reader.wait("oslo1", "hivemind members --site bergen", "bergen2")
 
         for name in ABOARD:
             reader.boot(name, ship.add_machine())

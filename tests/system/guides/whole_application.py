@@ -17,6 +17,23 @@ from systemd_machine import TIMEOUT
 from visitors import Visitors
 
 PAGE = "docs/guides/django.md"
+JOIN_AGAIN = """
+eu1$ hivemind token create --voter --roles host,nginx,observer
+hm1-…
+…
+# A new machine gets the name eu2.
+eu2$ hivemind join hm1-… --voter --roles host,nginx,observer --set labels=shop
+…
+eu2$ scp -q eu1:/etc/hivemind-commands.toml /etc && systemctl enable --now hivemind-commands.socket
+…
+"""
+DEPLOY_WITHOUT_EU3 = """
+eu1$ ./deploy
+…
+eu3: waiting: not reachable
+run 1.123: 2 of 3 hosts succeeded
+…
+"""
 MACHINES = ["eu1", "eu2", "eu3"]
 UNITS = ["shop@8001", "shop@8002", "shop-worker"]
 ADD_REPOSITORY = "echo 'deb [trusted=yes] file:/run/shared/apt ./' >> /etc/apt/sources.list; apt-get update"
@@ -127,12 +144,13 @@ class Shop:
         self.reader.sh("eu1", read_as_lost_machine)
         self.reader.events["eu2 is lost."] = lambda: self.switch_off("eu2")
         self.reader.events["A new machine gets the name eu2."] = lambda: self.prepare(self.reader.boot("eu2").name)
+        self.reader.events["A new machine joins as eu2, as in step 4."] = lambda: self.reader.type(JOIN_AGAIN)
         self.reader.follow(until="member delete")
         with self.visitors.during("the nightly job without eu2, and its replacement") as traffic:
             self.pass_night("eu3", "eu1")
             self.reader.follow(until="./deploy")
             self.wait_for_hosts(*MACHINES)
-            self.reader.follow(until="9. Deploy while a machine is down")
+            self.reader.follow()
         assert traffic.releases == {self.commit("HEAD~")}
         self.assert_all_run(self.commit("HEAD~"), *MACHINES)
         self.assert_all_have_the_secret()
@@ -158,12 +176,11 @@ class Shop:
             self.assert_all_run(self.commit(), "eu1", "eu2")
             self.reader.machines["eu3"].power_on()
 
-        self.reader.events["eu3 is switched off."] = lambda: self.switch_off("eu3")
-        self.reader.events["You commit a fix."] = commit_fix
-        self.reader.events["eu3 returns."] = switch_on
-        self.reader.follow(until="./deploy")
+        self.switch_off("eu3")
+        commit_fix()
         with self.visitors.during("a release on two of three machines") as traffic:
-            self.reader.follow()
+            self.reader.type(DEPLOY_WITHOUT_EU3)
+            switch_on()
             until(lambda: self.assert_all_run(self.commit(), *MACHINES), TIMEOUT)
             self.publish(*MACHINES)
         assert len(traffic.style_sheets) == 2
