@@ -3,14 +3,17 @@
 from harness.manual import blocks_of
 from reader import Reader
 
-#: Revisions in columns: after the time of a record, in the list of keys, and in that of consumers.
-REVISIONS = [r"(?<=Z )\d+", r"\d+(?= blue)", r"(?<=> 0 0 0 0 )\d+"]
+#: Revisions in columns: after the time of a record, and in the list of keys.
+REVISIONS = [r"(?<=Z )\d+", r"\d+(?= blue)"]
+LIST_AUTHORS = """curl -fsS -H "$auth" "$api/streams/orders/records?from=start&wait=30s" | jq -c '[.records[].author]'"""
 
 
 def test_keys_streams_and_queues_work_with_the_tool_and_with_curl() -> None:
     with Reader("docs/guides/keys-and-streams.md", varying=REVISIONS) as reader:
         reader.cluster("eu1")
         reader.follow()
+        reader.wait("eu1", LIST_AUTHORS, '["user 0 on eu1","user 0 on eu1","shop"]')
+        reader.type("eu1$ hivemind stream show orders\n… CONSUMER FILTER LAG PENDING FAILED GAPS REVISION billing > …")
         reader.type("eu1$ hivemind queue show\n0 waiting, 0 set aside\neu1$ hivemind queue list\nHOST … eu1 0 0 …")
 
 
@@ -41,8 +44,8 @@ def test_the_second_run_of_the_setup_script_changes_nothing() -> None:
         reader.join("db1", "eu1", "--regions eu")
         reader.follow(until="sh setup.sh")
         planned = reader.sh("eu1", "sh setup.sh --dry-run")
-        first_run = blocks_of(page, "console")[0]
-        assert planned.count("would change ") == first_run.count("\nchanged ") > 10
+        # Grants are on already.
+        assert planned.count("would change ") == definitions - 1 > 10
         reader.follow(until="Change something")
 
         reader.sh("eu1", "seq 50 | hivemind stream append orders eu.created")

@@ -27,6 +27,7 @@ def test_an_ephemeral_host_leaves_and_joins_by_itself() -> None:
         reader.cluster("eu1")
         reader.follow()
         reader.wait_for_daemon("web1")
+        reader.wait("eu1", "hivemind members --all | grep web1", "forget after 5 min")
         list_members = "hivemind members --json | jq -c '[.members[].name]'"
         reader.sh("web1", "systemctl stop hivemind")
         reader.wait("eu1", list_members, '["eu1"]')

@@ -87,6 +87,7 @@ def test_signed_commands_restart_nginx_and_upgrade_a_ship() -> None:
             reader.sh(name, "systemctl start nginx")
             reader.wait("eu1", "hivemind runs hosts", name)
         reader.follow(until="Set up a ship")
+        reader.wait("laptop", "hivemind runs | grep --count 'alice *2 succeeded'", "2")
         # test_sites.py follows the sections in between.
         reader.skip(until="Upgrade hivemind on a ship")
 

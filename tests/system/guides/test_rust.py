@@ -31,6 +31,8 @@ def test_the_ledger_goes_through_a_second_version_lost_hosts_and_a_restore() -> 
         for name in ["stock1", "stock2", "stock3"]:
             reader.boot(name)
         reader.events["You restart stock2 and stock3 in the same way."] = lambda: reader.type(RESTART_THE_OTHERS)
+        reader.follow(until="add lamps 5")
+        reader.type("eu1$ hivemind problems\n… stock3 is down, and keeps its vote in the state machine ledger …")
         reader.follow(until="scp -q cluster.backup")
         reader.type(VERIFY_BACKUP)
         reader.follow()
@@ -54,6 +56,7 @@ def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() ->
         reader.sh("web1", "cargo() { exec embedded_node; }")
         reader.sh("cache1", "cargo() { exec watch_members; }")
         reader.follow()
+        reader.type("eu1$ hivemind services\nSERVICE … web web1 reachable 192.0.2.11 8080 unchecked yes")
         member_id = wait_for_state("reachable")
 
         reader.type("web1$ kill $!; wait $!; cat log")

@@ -6,6 +6,12 @@ from reader import Reader
 
 VOTERS = ["oslo1", "bergen1", "tromso1"]
 ABOARD = ["aurora1", "aurora2", "aurora3"]
+JOIN_WITH_THE_SITE_OF_THE_TOKEN = """
+oslo1$ hivemind token create --site bergen --roles host,dns_processor
+hm1-…
+bergen2$ hivemind join hm1-… --roles host,dns_processor --set dns_processor.listen=0.0.0.0:5300
+…
+"""
 
 
 def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> None:
@@ -24,8 +30,9 @@ def test_a_ship_behind_nat_works_without_its_link_and_delivers_its_event() -> No
             reader.boot(name, shore.add_machine())
         reader.follow(until="token create")
         reader.wait_for_daemon("oslo1")
-        reader.follow(until="token create --site")
+        reader.follow(until="hivemind voters")
         reader.wait("oslo1", "hivemind voters --can-stop oslo1")
+        reader.type(JOIN_WITH_THE_SITE_OF_THE_TOKEN)
         reader.follow(until="Set up a ship")
         reader.wait("oslo1", "hivemind members --site bergen", "bergen2")
 
