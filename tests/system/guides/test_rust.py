@@ -22,6 +22,17 @@ cluster.backup is intact, and not encrypted
 STATE MACHINE  SIZE       POSITION  LAST COMMAND
 ledger         …
 """
+ROLE_IN_LITE = """
+laptop$ cargo run -p hivemind-lite -- --hosts examples/hosts.d --zone hive. --zone example.org. \\
+  --role haproxy.services=web,postgres --role haproxy.path=/tmp/backends.cfg \\
+  --role haproxy.check=true --role haproxy.reload=true < /dev/null &> /tmp/lite.log &
+laptop$ cat /tmp/backends.cfg
+…
+backend hivemind_web
+  server web1-1 10.0.0.11:8080 weight 1
+…
+laptop$ kill $!
+"""
 
 
 def test_the_ledger_goes_through_a_second_version_lost_hosts_and_a_restore() -> None:
@@ -73,4 +84,4 @@ def test_an_embedded_node_joins_with_a_default_token_and_returns_without_it() ->
 def test_lite_runs_the_role_for_haproxy() -> None:
     with Reader("docs/guides/roles.md") as reader:
         reader.sh("laptop", 'cd /srv/hivemind; cargo() { exec "$3" "${@:5}"; }')
-        reader.follow()
+        reader.type(ROLE_IN_LITE)

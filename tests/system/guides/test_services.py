@@ -60,6 +60,7 @@ def test_a_service_is_deployed_proxied_resolved_and_monitored() -> None:
         publish_route(reader, "own.example.org", "public")
         reader.wait("eu1", "curl --silent --connect-to ::proxy1 https://own.example.org/", "Hello from")
         reader.follow()
+        reader.wait_for_daemon("eu1")
         reader.sh("eu1", "hivemind hook create problems https://chat.example.org/hooks/SECRET; hivemind hook test problems")
         assert "/hooks/SECRET" in (reader.shared / "chat").read_text()
 
