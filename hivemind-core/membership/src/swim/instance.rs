@@ -444,7 +444,9 @@ impl SwimInstance {
     ) -> Result<T, foca::Error> {
         let mut runtime = FocaRuntime {
             instance: self.number,
+            codec: self.codec,
             peers: &self.peers,
+            identities: &self.identities,
             timers: &mut self.timers,
             changes: &mut self.changes,
             has_sent: false,
@@ -490,7 +492,9 @@ fn config(settings: &MembershipSettings) -> Config {
 /// Turns foca's requests into messages, timers and changes.
 struct FocaRuntime<'a, 'c> {
     instance: u64,
+    codec: SwimCodec,
     peers: &'a BTreeSet<NodeId>,
+    identities: &'a SmallMap<NodeId, SwimIdentity>,
     timers: &'a mut PendingTimers,
     changes: &'a mut Vec<SwimChange>,
     has_sent: bool,
@@ -513,17 +517,26 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
     }
 
     fn send_to(&mut self, peer: SwimIdentity, data: &[u8]) {
-        if self.peers.contains(&peer.node) {
-            self.has_sent = true;
-            let packet = Bytes::copy_from_slice(data);
-            let swim = message::MembershipMessage::Swim {
-                neighborhood: peer.neighborhood,
-                created: peer.created,
-                packet,
-            };
-            self.ctx
-                .transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
+        if !self.peers.contains(&peer.node) {
+            return;
         }
+        let packet = Bytes::copy_from_slice(data);
+        // The first packet to a peer costs a handshake. If a whole neighborhood starts, gossip about
+        // that would connect all pairs within seconds. It can wait, because a member counts as alive
+        // before it is heard.
+        if !self.identities.contains_key(&peer.node)
+            && SwimPacket::decode(&packet, self.codec).is_ok_and(|own| own.is_gossip_of_starts())
+        {
+            return;
+        }
+        self.has_sent = true;
+        let swim = message::MembershipMessage::Swim {
+            neighborhood: peer.neighborhood,
+            created: peer.created,
+            packet,
+        };
+        self.ctx
+            .transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
     }
 
     fn submit_after(&mut self, event: foca::Timer<SwimIdentity>, after: Duration) {

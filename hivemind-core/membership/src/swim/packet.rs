@@ -94,6 +94,19 @@ impl SwimPacket {
         Ok(bytes)
     }
 
+    /// Whether it only says that other members have started. That excludes suspicions, failures, and
+    /// the refutation of either.
+    pub(super) fn is_gossip_of_starts(&self) -> bool {
+        let is_start = |update: &Member<SwimIdentity>| {
+            update.state() == State::Alive && update.incarnation() == 0 && update.id().renewal == 1
+        };
+        self.header.message == Message::Gossip
+            && self.header.src_incarnation == 0
+            && self.header.src.renewal == 1
+            && !self.updates.is_empty()
+            && self.updates.iter().all(is_start)
+    }
+
     /// The member that the message is about, if it is neither the sender nor the recipient.
     pub(super) fn third_party(&self) -> Option<SwimIdentity> {
         match &self.header.message {

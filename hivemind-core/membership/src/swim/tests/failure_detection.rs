@@ -75,6 +75,16 @@ fn three_members_never_report_a_live_one() {
     );
 }
 
+#[test]
+fn a_neighborhood_that_starts_together_does_not_connect_all_pairs_at_once() {
+    for seed in seeds(5) {
+        let mut net = Network::new(48, seed);
+        net.run(secs(3));
+        let recipients = net.sum(|node| node.recipients.len() as u64) / 48;
+        assert!(recipients <= 20, "seed {seed}: {recipients} for each node");
+    }
+}
+
 /// The extent of a test. `SWIM_MINUTES=600` or `SWIM_SEEDS=2000` make it large.
 #[expect(
     clippy::disallowed_methods,

@@ -42,6 +42,8 @@ pub(super) struct Node {
     pub(super) cluster_state: ClusterState,
     /// The members to which this node has no connection, so its frames do not leave.
     pub(super) unconnected: BTreeSet<NodeId>,
+    /// The members to which this node has sent anything.
+    pub(super) recipients: BTreeSet<NodeId>,
     /// Damages the messages that this node sends.
     pub(super) mutate: Option<fn(&mut Rng, &mut NodeMessage)>,
     pub(super) direct_failures: u64,
@@ -122,6 +124,7 @@ impl Subsystem for Node {
             self.membership.handle_send_failure(to);
             return false;
         }
+        self.recipients.insert(to);
         if let Some(mutate) = self.mutate {
             mutate(rng, &mut frame.message);
         }
@@ -158,6 +161,7 @@ impl Network {
             membership,
             cluster_state: cluster_state.clone(),
             unconnected: BTreeSet::new(),
+            recipients: BTreeSet::new(),
             mutate: None,
             direct_failures: 0,
             dropped_frames: 0,
