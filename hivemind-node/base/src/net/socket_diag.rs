@@ -4,13 +4,13 @@
 //! the same time beside any number of connections.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::OwnedFd;
 
 use netlink_packet_core::{
     NLM_F_DUMP, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, NetlinkBuffer, Parseable as _, parse_i32,
 };
-use netlink_packet_sock_diag::constants::{TCP_ESTABLISHED, TCP_LISTEN};
+use netlink_packet_sock_diag::constants::{AF_INET, AF_INET6, TCP_ESTABLISHED, TCP_LISTEN};
 use netlink_packet_sock_diag::inet::{InetResponseHeader, StateFlags};
 use rustix::net::{
     AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType, netlink, recv, send, socket_with,
@@ -108,13 +108,26 @@ impl SocketDiag {
         self.list(&StateFlags::LISTEN, &|_| true)
     }
 
+    /// The listener that would get a connection to this address. That is cheaper than a list, for
+    /// which the kernel scans its whole table.
+    ///
+    /// # Errors
+    /// There is none, or it is bound to a device.
+    pub fn listener_at(&mut self, address: SocketAddr) -> io::Result<TcpSocket> {
+        send(&self.socket, &lookup(address), SendFlags::empty())?;
+        let (length, _) = recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
+        let mut listener = None;
+        parse_datagram(&self.buffer[..length], |socket| listener = Some(socket))?;
+        listener.ok_or_else(|| io::ErrorKind::NotFound.into())
+    }
+
     fn list(
         &mut self,
         states: &StateFlags,
         is_selected: &dyn Fn(&TcpSocket) -> bool,
     ) -> io::Result<Vec<TcpSocket>> {
         let mut sockets = Vec::new();
-        send(&self.socket, &request(states), SendFlags::empty())?;
+        send(&self.socket, &dump(states), SendFlags::empty())?;
         let mut is_done = false;
         while !is_done {
             let (length, _) = recv(&self.socket, &mut self.buffer[..], RecvFlags::empty())?;
@@ -129,20 +142,35 @@ impl SocketDiag {
 }
 
 /// Asks for all TCP sockets in these states.
-fn request(states: &StateFlags) -> Vec<u8> {
-    // The header, and `struct inet_diag_req`, in which zeros select everything.
-    let mut bytes = [
-        &[0; 16][..],
-        &[0; 52],
-        &states.bits().to_ne_bytes(),
-        &[0; 4],
-    ]
-    .concat();
+fn dump(states: &StateFlags) -> Vec<u8> {
+    // Zeros select everything.
+    request(NLM_F_DUMP, &[0; 52], states)
+}
+
+/// Asks for the listener at this address.
+fn lookup(address: SocketAddr) -> Vec<u8> {
+    let (family, ip) = match address.ip() {
+        IpAddr::V4(ip) => (AF_INET, ip.octets().to_vec()),
+        IpAddr::V6(ip) => (AF_INET6, ip.octets().to_vec()),
+    };
+    let mut selector = [0; 52];
+    selector[0] = family;
+    selector[4..6].copy_from_slice(&address.port().to_be_bytes());
+    selector[8..8 + ip.len()].copy_from_slice(&ip);
+    // INET_DIAG_NOCOOKIE
+    selector[44..].fill(0xff);
+    request(0, &selector, &StateFlags::LISTEN)
+}
+
+/// A header and a `struct inet_diag_req`. `selector` has its fields before the states.
+fn request(flags: u16, selector: &[u8; 52], states: &StateFlags) -> Vec<u8> {
+    let states = states.bits().to_ne_bytes();
+    let mut bytes = [&[0; 16][..], selector, &states, &[0; 4]].concat();
     let length = bytes.len() as u32;
     let mut message = NetlinkBuffer::new(&mut bytes);
     message.set_length(length);
     message.set_message_type(TCPDIAG_GETSOCK);
-    message.set_flags(NLM_F_REQUEST | NLM_F_DUMP);
+    message.set_flags(NLM_F_REQUEST | flags);
     bytes
 }
 
@@ -210,6 +238,24 @@ mod tests {
         for listener in listeners {
             let address = listener.local_addr().unwrap();
             assert!(listed.iter().any(|one| one.local == address), "{address}");
+        }
+    }
+
+    #[test]
+    fn a_listener_is_found_at_its_listed_address_until_it_closes() {
+        let mut kernel = SocketDiag::open().unwrap();
+        let addresses = ["127.0.0.1:0", "0.0.0.0:0", "[::]:0", "[::ffff:127.0.0.1]:0"];
+        let listeners = addresses.map(TcpListener::bind);
+        // A machine may lack IPv6.
+        assert!(listeners[..2].iter().all(Result::is_ok));
+        for listener in listeners.into_iter().flatten() {
+            let inode = rustix::fs::fstat(&listener).unwrap().st_ino;
+            let mut lists = (0..3).flat_map(|_| kernel.listeners().unwrap());
+            let listed = lists.find(|one| one.inode == inode).unwrap();
+            assert_eq!(kernel.listener_at(listed.local).unwrap().inode, inode);
+            drop(listener);
+            let found = kernel.listener_at(listed.local);
+            assert!(!found.is_ok_and(|found| found.inode == inode));
         }
     }
 

@@ -1,9 +1,11 @@
-//! Notices that the listening sockets of this machine have changed.
+//! Notices that a listening socket has closed.
 //!
 //! The kernel has no event for that, so an idle host must poll. A plain thread does it, because a
-//! timer of the runtime wakes up twice, and costs more than the list.
+//! timer of the runtime wakes up twice, and costs more than the lookups.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
@@ -12,7 +14,7 @@ use hivemind_base::net::{SocketDiag, TcpSocket};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// The time between two lists. It leaves the rest of 0.2 s for publishing a crash.
+/// The time between two rounds of lookups. It leaves the rest of 0.2 s for publishing a crash.
 const INTERVAL: Duration = Duration::from_millis(180);
 
 /// Dropping it ends the thread.
@@ -23,8 +25,8 @@ pub(super) struct ChangeAlarm {
 
 #[derive(Default)]
 struct Shared {
-    /// The sorted inodes of the listeners that the watch knows.
-    known: Mutex<Vec<u64>>,
+    /// The listeners of the watched instances, by their inodes.
+    known: Mutex<BTreeMap<u64, SocketAddr>>,
     differs: Notify,
 }
 
@@ -39,9 +41,13 @@ impl ChangeAlarm {
         };
         let poll = move || {
             while dropped.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                // After an error, the watch takes its own list, and reports what it gets.
-                let found = kernel.listeners().map(|listeners| inodes(&listeners));
-                if !found.is_ok_and(|found| found == *shared.known.lock()) {
+                let known = shared.known.lock();
+                // After any error, the watch lists the sockets, and reports what it gets.
+                let is_served = |address: &SocketAddr| {
+                    let found = kernel.listener_at(*address);
+                    found.is_ok_and(|found| known.contains_key(&found.inode))
+                };
+                if !known.values().all(is_served) {
                     shared.differs.notify_one();
                 }
             }
@@ -53,20 +59,14 @@ impl ChangeAlarm {
         Ok(alarm)
     }
 
-    pub(super) fn set_known(&self, listeners: &[TcpSocket]) {
-        *self.shared.known.lock() = inodes(listeners);
+    pub(super) fn set_known(&self, listeners: impl Iterator<Item = TcpSocket>) {
+        *self.shared.known.lock() = listeners.map(|one| (one.inode, one.local)).collect();
     }
 
-    /// Waits until the listeners are not the known ones. Cancel safe.
+    /// Waits until no known listener serves the address of a known one. Cancel safe.
     pub(super) async fn rung(&self) {
         self.shared.differs.notified().await;
     }
-}
-
-fn inodes(listeners: &[TcpSocket]) -> Vec<u64> {
-    let mut inodes = Vec::from_iter(listeners.iter().map(|socket| socket.inode));
-    inodes.sort_unstable();
-    inodes
 }
 
 #[cfg(test)]
@@ -79,7 +79,9 @@ mod tests {
     async fn it_rings_if_a_known_listener_has_closed() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let alarm = ChangeAlarm::start().unwrap();
-        alarm.set_known(&SocketDiag::open().unwrap().listeners().unwrap());
+        let mut kernel = SocketDiag::open().unwrap();
+        let socket = kernel.listener_at(listener.local_addr().unwrap()).unwrap();
+        alarm.set_known([socket].into_iter());
         drop(listener);
         let rung = tokio::time::timeout(Duration::from_secs(30), alarm.rung());
         assert!(rung.await.is_ok());

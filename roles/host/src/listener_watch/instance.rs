@@ -20,7 +20,7 @@ use crate::health_checks::{CheckLink, QUICK_RESULTS};
 
 /// The time between two looks at a port whose instance waits for a listener or a probe.
 const INTERVAL: Duration = Duration::from_millis(80);
-/// The same while it listens. A change of the listeners causes a look at once.
+/// The same while it listens. The loss of a listener causes a look at once.
 const CALM_INTERVAL: Duration = Duration::from_secs(5);
 /// The delays between the looks at a port without a listener here, such as a NAT rule.
 const RETRIES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_mins(1));
@@ -67,7 +67,6 @@ pub(super) struct Instance {
     pub(super) may_stop: bool,
     pub(super) crashes: Crashes,
     state: State,
-    /// The listeners at the last look.
     sockets: Sockets,
     /// When to look again.
     pub(super) next_look: Instant,
@@ -97,6 +96,11 @@ impl Instance {
 
     pub(super) fn is_watched(&self) -> bool {
         !matches!(self.state, State::Unwatched { .. })
+    }
+
+    /// The listeners at the last look.
+    pub(super) fn sockets(&self) -> &Sockets {
+        &self.sockets
     }
 
     /// Whether the host publishes the hint. It does not while a check fails.

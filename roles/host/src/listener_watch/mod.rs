@@ -263,7 +263,10 @@ impl ListenerWatch {
                 .ok();
         }
         if let Some(alarm) = &self.alarm {
-            alarm.set_known(&listeners);
+            let instances = self.candidates.values().map(|own| &own.instance);
+            let watched: Sockets = instances.flat_map(Instance::sockets).copied().collect();
+            let listeners = listeners.into_iter();
+            alarm.set_known(listeners.filter(|one| watched.contains(&one.inode)));
         }
         has_changed
     }
