@@ -259,3 +259,19 @@ fn the_event_stream_of_a_protected_directory_has_the_status_403() {
         assert!(status.contains(" 403 "), "{status}");
     }
 }
+
+#[test]
+fn a_template_needs_no_grant_on_a_key_in_a_branch_that_it_does_not_take() {
+    const TEMPLATE: &str =
+        "{{ key('db/password') if key('db/name') == 'third' else key('db/name') }}";
+    let (voter, _daemon) = start_voter();
+    run(&voter, "kv set db/password secret").success();
+    run(&voter, "kv protect db/password").success();
+    let watch = Watch::start(&voter, TEMPLATE, "");
+    watch.wait_for("first");
+    run(&voter, "kv set db/name second").success();
+    watch.wait_for("second");
+    run(&voter, "kv set db/name third").success();
+    watch.wait_for("lacks the grant");
+    assert_eq!(watch.process.wait(), Some(1));
+}

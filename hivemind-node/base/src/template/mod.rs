@@ -20,6 +20,7 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
+use minijinja::machinery::{Token, tokenize};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{
     Enumerator, Kwargs, Object, ObjectRepr, Rest, Serde, StringInput, Value, ValueKind,
@@ -238,6 +239,27 @@ impl Template {
         self.environment
             .get_template(&self.name)
             .is_ok_and(|template| template.undeclared_variables(false).contains(variable))
+    }
+
+    /// The texts that are written as the first argument of a function, also in branches that a
+    /// rendering would not take.
+    pub fn literal_arguments(&self, function: &str) -> Vec<String> {
+        let template = self
+            .environment
+            .get_template(&self.name)
+            .expect("it was added with this name");
+        let tokens = tokenize(template.source(), false, SyntaxConfig::default());
+        let tokens = Vec::from_iter(tokens.map_while(Result::ok).map(|(token, _)| token));
+        let argument = |call: &[Token<'_>]| match call {
+            [
+                Token::Ident(name),
+                Token::ParenOpen,
+                Token::Str(text),
+                Token::ParenClose | Token::Comma,
+            ] if *name == function => Some((*text).to_owned()),
+            _ => None,
+        };
+        tokens.windows(4).filter_map(argument).collect()
     }
 
     /// Renders the template with the fields of `data` as variables.

@@ -45,8 +45,10 @@ struct Shared {
 /// A task for each source that the output needs.
 pub(super) struct Followers {
     shared: Arc<Shared>,
-    tasks: JoinSet<CliError>,
+    tasks: JoinSet<(Source, CliError)>,
     running: BTreeMap<Source, AbortHandle>,
+    /// The sources that a rendering has asked for. Errors of the others do not count.
+    needed: BTreeSet<Source>,
 }
 
 impl Followers {
@@ -61,20 +63,32 @@ impl Followers {
                 }),
                 tasks: JoinSet::new(),
                 running: BTreeMap::new(),
+                needed: BTreeSet::new(),
             },
             received,
         )
     }
 
-    /// Starts to follow a source, unless that has happened.
+    /// Follows a source that the output needs.
     pub(super) fn add(&mut self, source: &Source) {
+        self.needed.insert(source.clone());
+        self.prefetch(source);
+    }
+
+    /// Starts to follow a source, unless that has happened.
+    pub(super) fn prefetch(&mut self, source: &Source) {
+        if self.running.contains_key(source) {
+            return;
+        }
         let follower = Follower {
             shared: Arc::clone(&self.shared),
             source: source.clone(),
         };
-        self.running
-            .entry(source.clone())
-            .or_insert_with(|| self.tasks.spawn(follower.run()));
+        let task = self.tasks.spawn(async move {
+            let error = follower.run().await;
+            (follower.source, error)
+        });
+        self.running.insert(source.clone(), task);
     }
 
     /// Forgets all other sources.
@@ -85,6 +99,7 @@ impl Followers {
         {
             task.abort();
         }
+        self.needed.retain(|source| sources.contains(source));
         // The output needs no update for that.
         self.shared.lists.send_if_modified(|lists| {
             lists.retain(|source, _| sources.contains(source));
@@ -92,11 +107,18 @@ impl Followers {
         });
     }
 
-    /// Waits until the node refuses a source. Cancel safe.
+    /// Waits until the node refuses a source that the output needs. Cancel safe.
     pub(super) async fn failed(&mut self) -> CliError {
         loop {
             match self.tasks.join_next().await {
-                Some(Ok(error)) => return error,
+                Some(Ok((source, error))) if self.needed.contains(&source) => return error,
+                Some(Ok((source, _))) => {
+                    self.running.remove(&source);
+                    // A rendering must not use a list that no task keeps current.
+                    self.shared
+                        .lists
+                        .send_if_modified(|lists| lists.remove(&source).is_some());
+                }
                 Some(Err(error)) if error.is_panic() => return CliError::refused(error),
                 Some(Err(_aborted)) => {}
                 None => return pending().await,
@@ -117,7 +139,7 @@ impl Follower {
     /// Updates the list until the node refuses the request. Reconnects whenever the connection is
     /// lost, and keeps the last list meanwhile. With `--once`, returns an error instead if the node
     /// does not respond.
-    async fn run(self) -> CliError {
+    async fn run(&self) -> CliError {
         let args = &self.shared.args;
         let printer = Printer::new(false);
         // Templates and commands need the passwords. The printed list may end up in a log.

@@ -23,7 +23,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 pub(crate) use self::args::WatchArgs;
 use self::followers::{Followers, Lists};
 use self::output::Output;
-use self::rendering::NoOutput;
+use self::rendering::{NoOutput, literal_keys};
 use self::source::Source;
 use self::stuck_report::{OutputState, StuckReport};
 use crate::connection::client::ApiClient;
@@ -45,7 +45,10 @@ pub(crate) async fn watch(server: &ServerArgs, args: &WatchArgs) -> Result<(), C
     let client = ApiClient::new(server, &printer)?;
     let output = Output::new(args)?;
     let stuck = StuckReport::new(client.clone(), args, output.prints());
-    let (followers, lists) = Followers::new(client, args);
+    let (mut followers, lists) = Followers::new(client, args);
+    for source in args.templates.iter().flat_map(|path| literal_keys(path)) {
+        followers.prefetch(&source);
+    }
     let service_manager = ServiceNotifier::from_environment();
     let watcher = Watcher {
         args,

@@ -2,7 +2,8 @@
 //! `members`.
 //!
 //! A rendering stops at the first source that has not arrived. The watcher then follows that source
-//! too, and renders again.
+//! too, and renders again. To save most of these rounds, it begins with all keys that the template
+//! names literally.
 
 use std::collections::BTreeSet;
 use std::env::VarError;
@@ -286,6 +287,14 @@ pub(super) fn render(
             .map_or(NoOutput::Failed(error), NoOutput::WaitsFor)
     })?;
     Ok(Rendered { text, keys })
+}
+
+/// The keys that the template will probably read.
+pub(super) fn literal_keys(path: &Path) -> impl Iterator<Item = Source> {
+    // The rendering reports the error.
+    let names = read_template(path).map(|template| template.literal_arguments("key"));
+    let names = names.unwrap_or_default().into_iter();
+    names.take(MAX_SOURCES).map(Source::Key)
 }
 
 /// Reads the template again for each change, so that an edited one needs no restart.
