@@ -491,6 +491,34 @@ test("a service shows the requests that a real nginx has sent to each instance",
   assert.deepEqual(cluster.errors, []);
 });
 
+test("a route shows its automatic certificate, and a proxy that is down", async (t) => {
+  const hostFiles = join(cluster.folder, "certified-host-files");
+  mkdirSync(hostFiles);
+  const route = '{ names = ["shop.example.org"], redirect = "https://example.org", certificate = "auto" }';
+  writeFileSync(join(hostFiles, "shop.toml"), `http = [${route}]`);
+  const roles = ["--roles", "observer,host,nginx", "--set", `roles.host.folder=${hostFiles}`];
+  const voter = await cluster.daemon("front1", "init", ...roles, ...(await cluster.nginx()).options);
+  t.after(voter.kill);
+  const { token } = JSON.parse(await voter.tool("--json", "token", "create", "--roles", "nginx"));
+  const other = await cluster.daemon("front2", "join", token, "--roles", "nginx", ...(await cluster.nginx()).options);
+  t.after(other.kill);
+  await voter.tool("acme", "enable", "example.org", "--agree-tos", ...(await cluster.pebble()));
+  const page = await cluster.open(await voter.ui());
+  t.after(() => page.context().close());
+  await page.locator("h1").waitFor();
+  await visit(page, "routes");
+  const served = row(page, "shop.example.org/").filter({ hasText: "on 2 of 2 proxies" });
+  await see(served, "auto");
+  await see(served, "expires");
+  await see(served, "renews");
+
+  other.kill();
+  const degraded = row(page, "shop.example.org/").filter({ hasText: "on 1 of 2 proxies" });
+  await see(degraded, /^front2: /);
+  await see(degraded, "expires");
+  assert.deepEqual(cluster.errors, []);
+});
+
 story("requests and releases that are unknown are not shown as zero, and leave the page current", "#/services?name=web", async (page) => {
   const [requests, releases] = [region(page, "Requests"), region(page, "Releases")];
   await see(requests, "no host has the role nginx");

@@ -118,6 +118,18 @@ export async function start() {
       const options = Object.entries(settings).flatMap(([name, value]) => ["--set", `roles.nginx.${name}=${value}`]);
       return { url: `http://${settings.listen}/`, options };
     },
+    /** Starts Pebble, a test CA, which accepts each challenge without a request. Gives the options of `acme enable` for it. */
+    async pebble() {
+      const [certificate, privateKey, config] = ["pebble.pem", "pebble.key", "pebble.json"].map((name) => join(folder, name));
+      const extensions = ["-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:false"];
+      const request = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble".split(" ");
+      await promisify(execFile)("openssl", [...request, ...extensions, "-out", certificate, "-keyout", privateKey]);
+      const listenAddress = await freeTcpAddress();
+      writeFileSync(config, JSON.stringify({ pebble: { listenAddress, certificate, privateKey } }));
+      const child = run("env", "PEBBLE_VA_ALWAYS_VALID=1", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "pebble", "-config", config);
+      await printed(child, /ACME directory available/);
+      return ["--directory", `https://${listenAddress}/dir`, "--directory-ca", certificate];
+    },
     /** Writes without a credential. */
     async send(method, path, content) {
       const response = await fetch(url + path, { method, headers: { "content-type": "application/json" }, body: JSON.stringify(content) });
