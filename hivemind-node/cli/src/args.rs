@@ -400,7 +400,7 @@ Example:
         after_help = "Example:\n  hivemind voters --can-stop eu2"
     )]
     Voters {
-        /// Exit with status 0 only if the cluster and all regions are sure to keep their quorum
+        /// Exit with status 0 only if each Raft group of the cluster is sure to keep its quorum
         /// without this host
         #[arg(long, value_name = "NAME", value_parser = NodeName::new)]
         can_stop: Option<NodeName>,
@@ -481,7 +481,7 @@ Example:
     Recover(RecoverArgs),
     /// Save the state of the cluster to a file, or verify such a file
     ///
-    /// The file contains the members, join tokens, credentials and the records of all regions.
+    /// The file contains the members, join tokens, credentials and all keys and streams.
     /// Hosts publish their configs again.
     #[command(after_help = "Example:\n  hivemind backup --with-ca-key cluster.backup")]
     #[command(subcommand_negates_reqs = true, disable_help_subcommand = true)]

@@ -236,7 +236,7 @@ impl ProblemFinder<'_> {
              add that of a voter to `seeds` in its settings. If the cluster was restored from a backup that is older than this host, stop the \
              daemon, and join with a new token"
         } else {
-            "no majority of the voters answers, so no host can join or leave, and no records of the region global can be written; start the missing voters. If they are lost for good, see \
+            "no majority of the voters answers, so no host can join or leave, and the global data store takes no writes; start the missing voters. If they are lost for good, see \
              `hivemind recover --help`, or, if all are lost, `hivemind restore --help`"
         };
         message.to_owned()

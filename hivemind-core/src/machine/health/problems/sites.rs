@@ -93,7 +93,7 @@ pub(super) fn without_leader(own: NodeId, state: &ClusterState) -> Option<String
     })?;
     Some(format!(
         "the site {site} reaches no majority of the voters, so it works autonomously: no host \
-         can join or leave, and no records of the region global can be written. Check its link \
+         can join or leave, and the global data store takes no writes. Check its link \
          first, because the other sites may work without it. If the voters are lost for good, \
          see `hivemind recover --help`"
     ))

@@ -4,6 +4,7 @@ use hivemind_api::model::{Credential, CredentialDetail, CredentialUse, Right};
 use hivemind_api::text_table::table;
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT};
 
+use crate::cluster::raft_groups::group_title::title_of;
 use crate::system_clock::format_time;
 
 pub(super) fn right_name(right: Right) -> &'static str {
@@ -153,10 +154,9 @@ fn grant_in_words(grant: &str) -> Option<String> {
     let (region, stream) = scope.split_once('/')?;
     let includes_runs =
         right != "read" && matches!(region, "*" | "global") && matches!(stream, "*" | "runs");
-    let region = if region == "*" {
-        "all regions".to_owned()
-    } else {
-        format!("the region {region}")
+    let region = match region {
+        "*" => "the whole cluster".to_owned(),
+        name => title_of(Some(name), &[]),
     };
     if right == "append" {
         return Some(match stream.split_once('/') {

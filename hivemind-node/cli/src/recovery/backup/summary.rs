@@ -372,7 +372,7 @@ fn describe(summary: &BackupSummary) -> String {
     };
     let streams = table(
         &[
-            "REGION",
+            "STORE",
             "STREAM",
             "KIND",
             "RECORDS",

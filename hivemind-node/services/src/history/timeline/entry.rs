@@ -291,6 +291,10 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::FeatureEnabled { feature } => {
             of_cluster(&format!("the feature {feature} was enabled"))
         }
+        Event::RegionChanged { region, voters } if region == "global" => of_cluster(&format!(
+            "the global data store has the voters {}",
+            names(voters)
+        )),
         Event::RegionChanged { region, voters } => {
             of_cluster(&describe_voters("region", region, voters))
         }
