@@ -108,6 +108,7 @@ enum NewLog {
 }
 
 /// The copies of regions on one node.
+#[derive(Default)]
 pub(crate) struct RegionCopies {
     /// The Raft logs as found on disk, until their groups start from them.
     recovered_logs: BTreeMap<GroupId, RecoveredRaftLog>,
@@ -127,12 +128,8 @@ impl RegionCopies {
         logs.retain(|_, log| *log != RecoveredRaftLog::default());
         RegionCopies {
             recovered_logs: logs,
-            replicas: RegionReplicas::default(),
             set_aside,
-            record_files: None,
-            repair: CopyRepair::default(),
-            log_failures: LogFailures::default(),
-            outputs: VecDeque::new(),
+            ..RegionCopies::default()
         }
     }
 

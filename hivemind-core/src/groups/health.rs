@@ -50,7 +50,7 @@ pub enum StopObstacle {
 }
 
 /// The voters of a group, and the state of their replicas.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupHealth {
     /// Each set of voters that the group has, or is about to have. There are several during a
     /// change.
@@ -83,14 +83,9 @@ impl GroupHealth {
             .collect();
         GroupHealth {
             voter_sets,
-            leaving: BTreeSet::new(),
             is_settled: true,
             is_exact,
-            has_leader: false,
-            leader: None,
-            copies: BTreeMap::new(),
-            reports: BTreeMap::new(),
-            comparisons: BTreeMap::new(),
+            ..GroupHealth::default()
         }
     }
 

@@ -139,6 +139,7 @@ pub(crate) enum GroupsOutput {
 
 /// All groups of a node except the control plane's. It passes inputs to them. Each other subject
 /// has a type that borrows the groups.
+#[derive(Default)]
 pub(crate) struct Groups {
     groups: SmallMap<GroupId, Group>,
     /// By their fixed ids.
@@ -164,11 +165,7 @@ impl Groups {
         Groups {
             groups,
             programs,
-            refusals: VecDeque::new(),
-            changed: BTreeSet::new(),
-            environment: Environment::default(),
-            last_removed_request: 0,
-            leader_preferences: LeaderPreferences::default(),
+            ..Groups::default()
         }
     }
 

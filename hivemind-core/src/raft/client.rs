@@ -25,7 +25,7 @@ pub(crate) fn response_time(voter: NodeId, ctx: &Context<'_>) -> Duration {
 }
 
 /// How often and where a request was sent.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Attempts {
     retry_at: Option<Time>,
     unanswered: u32,
@@ -45,12 +45,7 @@ impl Attempts {
     fn new(now: Time) -> Attempts {
         Attempts {
             retry_at: Some(now),
-            unanswered: 0,
-            asked_voters: Vec::new(),
-            is_started: false,
-            awaits_response: false,
-            sent_as_voter: false,
-            may_be_appended: false,
+            ..Attempts::default()
         }
     }
 

@@ -67,7 +67,7 @@ struct Attempt {
 }
 
 /// The requests with which this node obtains and confirms its membership.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Client {
     seeds: Vec<SocketAddr>,
     /// Whether the driver may supply seeds later.
@@ -89,13 +89,9 @@ impl Client {
         first_voters: Vec<PublicKey>,
     ) -> Self {
         let mut client = Client {
-            seeds: Vec::new(),
             awaits_seeds,
-            attempt: Attempt::default(),
             claims: ClaimVerifier::new(first_voters),
-            snapshots: SnapshotReceiver::default(),
-            asked_at: None,
-            searched_at: Time::ZERO,
+            ..Client::default()
         };
         client.set_seeds(seeds);
         client

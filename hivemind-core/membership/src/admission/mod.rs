@@ -75,7 +75,7 @@ pub enum Output {
 }
 
 /// The admission of this node, and of other nodes through it.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Admission {
     client: Client,
     server: Server,
@@ -97,13 +97,7 @@ impl Admission {
     pub fn new(seeds: Vec<SocketAddr>, awaits_seeds: bool, first_voters: Vec<PublicKey>) -> Self {
         Admission {
             client: Client::new(seeds, awaits_seeds, first_voters),
-            server: Server::default(),
-            return_announcement: ReturnAnnouncement::default(),
-            settings_update: SettingsUpdate::default(),
-            membership_confirmed: false,
-            leave_requested: false,
-            refusal: None,
-            refused_by: None,
+            ..Admission::default()
         }
     }
 

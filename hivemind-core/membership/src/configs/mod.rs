@@ -84,7 +84,7 @@ pub enum Output {
 struct InvalidConfig;
 
 /// The configs that a node publishes and holds.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Configs {
     store: ConfigStore,
     own_config: OwnConfig,
@@ -139,23 +139,8 @@ impl Configs {
             store: ConfigStore::new(max_waiting),
             own_config: OwnConfig::from_disk(own, reserved),
             reserved_seq: reserved,
-            subscribers: Subscribers::default(),
             initial_sync: InitialSync::NotNeeded,
-            anti_entropy: AntiEntropy::default(),
-            fetches: FetchQueue::default(),
-            requested: BTreeMap::new(),
-            broadcasts: BroadcastTrees::default(),
-            responses: UnresponsivePeers::default(),
-            ship_sync: ShipSync::default(),
-            ship_interest: ShipInterest::default(),
-            followers: BTreeMap::new(),
-            used_parts: UsedParts::default(),
-            neighborhood: OrdSet::new(),
-            absent_hosts: OrdMap::new(),
-            hosts_without_config: BTreeSet::new(),
-            offer_round: 0,
-            compare_round: 0,
-            outputs: VecDeque::new(),
+            ..Configs::default()
         }
     }
 

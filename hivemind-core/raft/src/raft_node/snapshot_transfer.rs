@@ -34,6 +34,7 @@ const SENDER_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_ATTEMPTS: u32 = 8;
 
 /// The sending side of a transfer.
+#[derive(Default)]
 pub(crate) struct SnapshotSender {
     /// The raft-rs message without the snapshot's data.
     pub(crate) head: Bytes,
@@ -66,13 +67,9 @@ impl SnapshotSender {
             head,
             data,
             digest,
-            files: Vec::new(),
-            cache: None,
-            is_wanted: false,
             index,
-            requested_offset: 0,
             last_request: now,
-            request_interval: Duration::ZERO,
+            ..SnapshotSender::default()
         }
     }
 

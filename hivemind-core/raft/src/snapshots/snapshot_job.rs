@@ -50,6 +50,7 @@ struct Running {
 }
 
 /// The snapshot jobs of one group. At most one runs.
+#[derive(Default)]
 pub(crate) struct SnapshotJobs {
     /// It waits for the owner of the group.
     pub(crate) unstarted: Option<Job>,
@@ -66,12 +67,8 @@ pub(crate) struct SnapshotJobs {
 impl SnapshotJobs {
     pub(crate) fn new(now: Time) -> Self {
         SnapshotJobs {
-            unstarted: None,
-            running: None,
             ended_at: now,
-            cost: Duration::ZERO,
-            failure: None,
-            keeps_short_log: false,
+            ..SnapshotJobs::default()
         }
     }
 

@@ -38,7 +38,7 @@ impl RegionData {
             streams: Streams::only(name, stream),
             sessions: Sessions::default(),
             protected_logs: ProtectedLogs::default(),
-            runs: RunTable::new(),
+            runs: RunTable::default(),
             batches: Batches::default(),
             receipts: Receipts::default(),
             queues: HostQueues::default(),

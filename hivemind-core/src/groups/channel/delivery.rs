@@ -38,7 +38,7 @@ const MIN_PAUSE: Duration = Duration::from_secs(1);
 /// After this many refusals, the voters' word about progress does not count any more.
 const MAX_REFUSALS: u32 = 16;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Delivery {
     started_at: Time,
     /// The timeout counts from here.
@@ -86,13 +86,7 @@ impl Delivery {
             started_at: now,
             progress_at: now,
             due_at: now,
-            voter: None,
-            is_sent: false,
-            unanswered: 0,
-            is_behind_bulk: false,
-            refusals: 0,
-            slack: Duration::ZERO,
-            was_paused: false,
+            ..Delivery::default()
         }
     }
 

@@ -22,6 +22,7 @@ const OTHER_KINDS: [&str; 7] = [
     "tcp_use_tls",
 ];
 
+#[derive(Default)]
 pub(super) struct Check {
     pub(super) id: String,
     /// The id of its instance. `None`: it counts for the whole node.
@@ -64,11 +65,7 @@ impl Check {
         let mut check = Check {
             id: id.ok_or("a check has neither an id nor a name")?,
             instance: fields.text("service_id")?,
-            has_ttl: false,
-            table: TomlTable::default(),
-            differences: Vec::new(),
-            remark: None,
-            obstacle: None,
+            ..Check::default()
         };
         check.table.text("id", &check.id);
         if let Some(name) = name {

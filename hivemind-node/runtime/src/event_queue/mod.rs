@@ -54,7 +54,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(3);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What all handles of a node share.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Queues {
     /// Not set for a node without a data directory.
     storage: OnceLock<Storage>,
@@ -77,13 +77,8 @@ struct Storage {
 impl Queues {
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
         Queues {
-            storage: OnceLock::new(),
-            regions: Mutex::default(),
-            lengths: watch::Sender::default(),
-            credentials: watch::Sender::default(),
-            reports: Reports::default(),
-            is_closed: Arc::default(),
             tasks: tasks.clone(),
+            ..Queues::default()
         }
     }
 }

@@ -82,7 +82,7 @@ pub(crate) struct CopySettings {
 }
 
 /// All caches of a node. Clones share them.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct TableCopies {
     entries: Arc<Mutex<Entries>>,
     /// Wakes the [saver], if the node has a data directory.
@@ -242,11 +242,8 @@ impl TableCopies {
     /// A node without caches. `tasks` counts the tasks that follow tables.
     pub(crate) fn new(tasks: &TaskTracker) -> Self {
         TableCopies {
-            entries: Arc::default(),
-            unsaved: Arc::default(),
-            settings: Arc::default(),
-            silence: Silence::default(),
             tasks: tasks.clone(),
+            ..TableCopies::default()
         }
     }
 

@@ -47,7 +47,7 @@ pub(crate) struct RunEffects {
 }
 
 /// The runs of a region. Clones share memory.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct RunTable {
     #[serde(with = "imbl_serde::map")]
     runs: OrdMap<RunId, Run>,
@@ -74,19 +74,6 @@ fn digest_of(run: &SignedRun) -> Digest256 {
 }
 
 impl RunTable {
-    pub(crate) fn new() -> Self {
-        RunTable {
-            runs: OrdMap::new(),
-            open: OrdSet::new(),
-            ids: BoundedMap::default(),
-            hosts: BoundedMap::default(),
-            bytes: 0,
-            version: 0,
-            descriptions_version: 0,
-            has_job_rules: false,
-        }
-    }
-
     /// The run with this id.
     pub fn run(&self, id: RunId) -> Option<&Run> {
         self.runs.get(&id)

@@ -42,7 +42,7 @@ const MAX_REVOKED: usize = 1 << 16;
 const MAX_ENDED_TOKENS: usize = 4096;
 
 /// Determines which nodes may join.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct AdmissionState {
     policy: AdmissionPolicy,
     /// The join tokens by their public key.
@@ -98,14 +98,8 @@ impl AdmissionState {
         enrolled_keys.insert(first.key, info);
         AdmissionState {
             policy,
-            tokens: OrdMap::new(),
             enrolled_keys,
-            revoked_keys: OrdSet::new(),
-            drained_keys: OrdMap::new(),
-            ephemeral: EphemeralHosts::default(),
-            fixed_sites: FixedSites::default(),
-            gone_hosts: GoneHosts::default(),
-            ended_tokens: BoundedMap::default(),
+            ..AdmissionState::default()
         }
     }
 
