@@ -13,7 +13,7 @@ const UNCHECKED_FOLDERS: [&str; 3] = [
 ];
 
 /// Code that can create a file, or make one larger.
-const WRITES: [&str; 15] = [
+const WRITES: [&str; 16] = [
     "fs::write",
     "fs::copy",
     "hard_link",
@@ -24,6 +24,7 @@ const WRITES: [&str; 15] = [
     "atomic_file::replace",
     "atomic_file::rewrite",
     "atomic_file::{",
+    "open_in_place",
     "Replacement::",
     "Rewrite::",
     "sled::Config",

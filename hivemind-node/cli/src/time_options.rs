@@ -96,8 +96,3 @@ fn is_local_time_utc() -> bool {
         .unwrap_or_default();
     UTC_NAMES.iter().any(|name| name.as_bytes() == rule)
 }
-
-/// A duration for a field in milliseconds.
-pub(crate) fn milliseconds(time: std::time::Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
-}

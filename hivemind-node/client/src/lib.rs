@@ -53,6 +53,7 @@ pub use hivemind_records::{
     SubjectError, SubjectFilter,
 };
 use hivemind_records::{Query, requests};
+use hivemind_types::duration_text::milliseconds;
 use hivemind_types::wire::access::PresentedSecret;
 #[doc(inline)]
 pub use hivemind_types::{
@@ -150,10 +151,6 @@ impl Access {
     fn is_running(&self) -> bool {
         !matches!(self, Access::Node(node) if !node.is_running())
     }
-}
-
-fn milliseconds(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Records that were written together.
@@ -375,13 +372,7 @@ impl RegionClient {
         consistency: Consistency,
     ) -> Result<Option<Arc<Record>>, ClientError> {
         let filter = SubjectFilter::new(subject)?;
-        let query = Query::Newest {
-            stream: stream.clone(),
-            filter,
-            prefix: String::new(),
-            after: None,
-            limit: 1,
-        };
+        let query = Query::newest(stream.clone(), filter, 1);
         // A subject with a wildcard does not exist, although it selects others.
         Ok(self
             .page(&query, consistency)

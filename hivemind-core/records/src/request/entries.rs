@@ -22,6 +22,20 @@ pub struct EntryQuery {
     pub at: Option<Revision>,
 }
 
+impl EntryQuery {
+    /// A query for the first page of the current keys, without their values.
+    pub fn new(table: StreamName, text: String, is_prefix: bool) -> Self {
+        EntryQuery {
+            table,
+            text,
+            is_prefix,
+            with_values: false,
+            after: None,
+            at: None,
+        }
+    }
+}
+
 /// The response to an [`EntryQuery`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entries {

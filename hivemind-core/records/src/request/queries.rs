@@ -259,6 +259,17 @@ requests! {
 }
 
 impl Query {
+    /// A query for the newest records of the first `limit` subjects that match.
+    pub fn newest(stream: StreamName, filter: SubjectFilter, limit: u32) -> Query {
+        Query::Newest {
+            stream,
+            filter,
+            prefix: String::new(),
+            after: None,
+            limit,
+        }
+    }
+
     /// The query that follows this one, if its reply was
     /// [`Reply::Continue`](super::Reply::Continue) with `rest`.
     #[must_use]

@@ -12,4 +12,4 @@ pub use replace::{
     Replacement, TEMPORARY_SUFFIX, remove, replace, replace_with_mode, replace_with_parts,
     sync_folder, sync_parent,
 };
-pub use rewrite::{Rewrite, follow_links, hidden_neighbor, rewrite, rewrite_advice};
+pub use rewrite::{Rewrite, follow_links, hidden_neighbor, open_in_place, rewrite, rewrite_advice};

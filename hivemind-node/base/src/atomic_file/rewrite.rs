@@ -3,7 +3,7 @@
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, fchown};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt, PermissionsExt as _, fchown};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{
@@ -174,6 +174,16 @@ pub fn hidden_neighbor(path: &Path, suffix: &str) -> PathBuf {
         ".{}.{suffix}",
         &name[..name.floor_char_boundary(230)]
     ))
+}
+
+/// Opens a file to overwrite parts of it. A missing file is created, and only its owner can use it.
+pub fn open_in_place(path: &Path) -> io::Result<File> {
+    OpenOptions::new()
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .mode(0o600)
+        .open(path)
 }
 
 /// What to do about an error of a [`Rewrite`], with a semicolon before it. Empty if the error says

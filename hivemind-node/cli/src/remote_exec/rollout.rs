@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use hivemind_api::model::{ListedInstance, ServiceStatus};
-use hivemind_core::duration_text::{self, DurationError};
+use hivemind_core::duration_text::{self, DurationError, milliseconds};
 use hivemind_core::wire::run::{Rollout, RunSpecError};
 use hivemind_sections::catalog::{ServiceKey, names};
 use hivemind_types::is_release_name;
@@ -16,7 +16,6 @@ use crate::connection::client::ApiClient;
 use crate::connection::pagination::fetch_services;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
-use crate::time_options::milliseconds;
 
 // The options of a rollout.
 #[derive(Clone, Debug, Args)]

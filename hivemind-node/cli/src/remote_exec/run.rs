@@ -8,6 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use hivemind_api::model::{RunBody, RunRef, SelectedTargets, SelectorBody};
+use hivemind_core::duration_text::milliseconds;
 use hivemind_core::duration_text::parse as parse_duration;
 use hivemind_core::ids::{ClusterId, NodeName};
 use hivemind_core::size_text;
@@ -30,7 +31,6 @@ use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
-use crate::time_options::milliseconds;
 use crate::value_parsers::Share;
 
 /// The default expiry of a run whose hosts take turns, or fetch a file.

@@ -83,14 +83,10 @@ impl KeyClient<'_> {
 
     /// The query for one session, or for all.
     pub fn session_query(id: Option<SessionId>) -> EntryQuery {
-        let table = StreamName::sessions();
+        let text = id.map(|id| id.to_string()).unwrap_or_default();
         EntryQuery {
-            table,
-            text: id.map(|id| id.to_string()).unwrap_or_default(),
-            is_prefix: id.is_none(),
             with_values: true,
-            after: None,
-            at: None,
+            ..EntryQuery::new(StreamName::sessions(), text, id.is_none())
         }
     }
 

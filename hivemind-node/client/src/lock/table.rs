@@ -44,13 +44,7 @@ impl RegionClient {
         filter: &str,
         limit: u32,
     ) -> Result<Records, ClientError> {
-        let query = Query::Newest {
-            stream: registry(),
-            filter: SubjectFilter::new(filter)?,
-            prefix: String::new(),
-            after: None,
-            limit,
-        };
+        let query = Query::newest(registry(), SubjectFilter::new(filter)?, limit);
         match self.page(&query, Consistency::Latest).await {
             // A missing region has the same kind, and must stay an error.
             Err(error) if error.kind() == ApiErrorKind::NotFound => self

@@ -82,10 +82,7 @@ async fn report(node: &NodeHandle, credential: CredentialId) {
         credential,
     };
     loop {
-        let request = GroupRequest {
-            body: wire::encode_operation(&operation).into(),
-            credential: None,
-        };
+        let request = GroupRequest::from(wire::encode_operation(&operation));
         if matches!(
             node.propose_to_group(GLOBAL, request).await,
             GroupOutcome::Applied { .. }

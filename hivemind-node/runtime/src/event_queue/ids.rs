@@ -7,13 +7,12 @@
 //! would skip the new events as duplicates. So all ids after the first request are *unchecked* until
 //! the region has said that it lacks them. If it has one, the host begins at another random id.
 
-use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::ops::Range;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_in_place;
 use hivemind_client::internal::unique_id;
 use hivemind_core::keys::hash;
 use hivemind_core::wire::codec;
@@ -118,12 +117,7 @@ impl Ids {
     fn save(&mut self, ranges: Vec<Range<u128>>) -> io::Result<()> {
         // An operator may have deleted the directory.
         create_folder(&self.folder)?;
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(self.folder.join(FILE))?;
+        let mut file = open_in_place(&self.folder.join(FILE))?;
         let former_length = file.metadata()?.len();
         if former_length == 0 {
             atomic_file::sync_folder(&self.folder)?;

@@ -92,16 +92,9 @@ pub(super) async fn report_lengths(
                 let body = wire::encode_operation(&Operation::ReportQueue {
                     host: host.clone(),
                     length,
-                })
-                .into();
+                });
                 let outcome = node
-                    .propose_to_group(
-                        GLOBAL,
-                        GroupRequest {
-                            body,
-                            credential: None,
-                        },
-                    )
+                    .propose_to_group(GLOBAL, GroupRequest::from(body))
                     .await;
                 reported = matches!(outcome, GroupOutcome::Applied { .. }).then_some(length);
                 confirmed.send_replace(reported);

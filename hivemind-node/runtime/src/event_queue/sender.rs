@@ -216,10 +216,7 @@ impl Sender {
 
     /// Asks the region how many consecutive ids it has, starting at this event's id.
     async fn count_written_from(&self, entry: &Entry) -> Result<usize, ClientError> {
-        let question = GroupRequest {
-            body: encode(self.empty_batch(entry)).into(),
-            credential: None,
-        };
+        let question = GroupRequest::from(encode(self.empty_batch(entry)));
         arrived(propose(&self.node, &self.queue, question).await?).await
     }
 

@@ -1,13 +1,13 @@
 //! An outbox in which each change is durable, and each loss is noticed.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::marker::PhantomData;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use data_encoding::BASE64;
 use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_in_place;
 use hivemind_core::wire::codec;
 use hivemind_storage::DiskBudget;
 use serde::Serialize;
@@ -172,12 +172,7 @@ fn read_mark(path: &Path) -> io::Result<Option<u64>> {
 
 /// A mark is overwritten in its place, so that a full disk can still be emptied.
 fn write_mark(path: &Path, index: u64) -> io::Result<File> {
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600)
-        .open(path)?;
+    let mut file = open_in_place(path)?;
     file.write_all(format_line(index, "").as_bytes())?;
     Ok(file)
 }

@@ -8,6 +8,7 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_in_place;
 use hivemind_storage::{DiskBudget, DiskUse};
 
 /// The size at which [`Outbox::add`] refuses events.
@@ -351,12 +352,7 @@ fn open_file(folder: &Path, first: u64) -> io::Result<File> {
 /// Overwrites the position in its place, so that a full disk can still be emptied.
 pub(super) fn write_position(folder: &Path, index: u64) -> io::Result<()> {
     let text = index.to_string();
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600)
-        .open(folder.join(POSITION))?;
+    let mut file = open_in_place(&folder.join(POSITION))?;
     // The end of a longer number must never follow this one.
     if file.metadata()?.len() > text.len() as u64 {
         file.set_len(0)?;

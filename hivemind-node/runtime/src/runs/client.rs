@@ -7,6 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use hivemind_client::internal::{NodeSide as _, Requests as _, RetryPolicy, requests};
 use hivemind_client::{ClientError, Consistency, HttpClient, RegionClient};
+use hivemind_core::duration_text::milliseconds;
 use hivemind_core::ids::NodeName;
 use hivemind_core::keys::Keys;
 use hivemind_core::regions::{RunChanges, RunCommand, RunSummary, SubjectFilter};
@@ -222,10 +223,7 @@ impl RunClient {
                 let cluster = Box::pin(http::cluster_of(client, &targets)).await?;
                 (
                     cluster,
-                    Timestamp(
-                        u64::try_from(UNIX_EPOCH.elapsed().unwrap_or_default().as_millis())
-                            .unwrap_or(u64::MAX),
-                    ),
+                    Timestamp(milliseconds(UNIX_EPOCH.elapsed().unwrap_or_default())),
                 )
             }
         };

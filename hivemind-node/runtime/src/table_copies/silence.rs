@@ -117,10 +117,7 @@ impl Probing {
             stream: StreamName::new(DEFAULT_TABLE).expect("a valid name"),
             revisions: Vec::new(),
         };
-        let probe = GroupRequest {
-            body: wire::encode_query(&query).into(),
-            credential: None,
-        };
+        let probe = GroupRequest::from(wire::encode_query(&query));
         node.wait_for_view(|_| true).await;
         while let Ok(group) = group_of(node, &self.region)
             && node

@@ -1,12 +1,12 @@
 //! Creation of a data directory for a new cluster. A marker file in the directory shows that the
 //! setup has not finished.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_in_place;
 
 use super::SETUP_MARKER;
 use crate::data_folder::{self};
@@ -36,13 +36,7 @@ impl DataFolderSetup {
         }
         let marker_path = path.join(SETUP_MARKER);
         let failed = |error| OpenError::io(&marker_path, error);
-        let marker = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(&marker_path)
-            .map_err(failed)?;
+        let marker = open_in_place(&marker_path).map_err(failed)?;
         match marker.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {

@@ -3,11 +3,11 @@
 //! A running node keeps a file without content. A start that lacks space deletes it, and then other
 //! files that it can do without.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
+use hivemind_base::atomic_file::open_in_place;
 use rustix::fs::{FallocateFlags, fallocate};
 
 use crate::disk_budget::{DiskBudget, DiskUse, Space};
@@ -30,12 +30,7 @@ pub fn keep_start_reserve(folder: &Path, budget: &DiskBudget) -> io::Result<()> 
         return Ok(());
     }
     budget.check(DiskUse::StartReserve, bytes)?;
-    let file = OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600)
-        .open(&path)?;
+    let file = open_in_place(&path)?;
     Ok(fallocate(&file, FallocateFlags::empty(), 0, bytes)?)
 }
 

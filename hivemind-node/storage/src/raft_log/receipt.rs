@@ -17,9 +17,9 @@
 //! cannot be read or written is ignored.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -27,6 +27,7 @@ use std::time::SystemTime;
 
 use bytes::Bytes;
 use hivemind_base::atomic_file;
+use hivemind_base::atomic_file::open_in_place;
 use hivemind_core::EntryId;
 use hivemind_core::ids::GroupId;
 use hivemind_core::wire::codec;
@@ -188,7 +189,7 @@ impl OpenReceipt {
             exactness: Exactness::of_open_log(),
             ..Receipt::default()
         });
-        let file = open(&path)
+        let file = open_in_place(&path)
             .inspect_err(|error| {
                 tracing::debug!(file = %path.display(), %error, "cannot open the receipt of a log");
             })
@@ -271,7 +272,7 @@ impl OpenReceipt {
 
     /// Like [`OpenReceipt::save`], but durable.
     pub(crate) fn save_durably(&self) -> io::Result<()> {
-        let file = open(&self.path)?;
+        let file = open_in_place(&self.path)?;
         self.write_to(&file)?;
         file.sync_data()?;
         if self.file.is_none() {
@@ -283,15 +284,6 @@ impl OpenReceipt {
     fn write_to(&self, file: &File) -> io::Result<()> {
         file.write_all_at(&self.content.lock().encode(self.log_id), 0)
     }
-}
-
-fn open(path: &Path) -> io::Result<File> {
-    OpenOptions::new()
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600)
-        .open(path)
 }
 
 #[expect(

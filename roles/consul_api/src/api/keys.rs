@@ -94,14 +94,7 @@ async fn redirect(
     if !key.starts_with('/') && !key.contains("//") {
         return Ok(None);
     }
-    let query = EntryQuery {
-        table: table(),
-        text: escaped(key, is_prefix)?,
-        is_prefix,
-        with_values: false,
-        after: None,
-        at: None,
-    };
+    let query = EntryQuery::new(table(), escaped(key, is_prefix)?, is_prefix);
     match request
         .keys(right)?
         .entries(query, request.consistency())
@@ -143,12 +136,8 @@ pub(super) async fn get(request: &Request<'_>, reader: &KeyReader, key: &str) ->
         return Ok(response);
     }
     let query = EntryQuery {
-        table: table(),
-        text: escaped(key, is_prefix)?,
-        is_prefix,
         with_values,
-        after: None,
-        at: None,
+        ..EntryQuery::new(table(), escaped(key, is_prefix)?, is_prefix)
     };
     let separator = request.text("separator");
     let is_raw = !is_prefix && request.has("raw");
@@ -287,14 +276,7 @@ pub(super) async fn delete(request: &Request<'_>, key: &str) -> Reply {
 /// Deletes more keys than one transaction can.
 async fn delete_pages(request: &Request<'_>, prefix: &str) -> Reply {
     let keys = request.keys(Right::Write)?;
-    let mut query = EntryQuery {
-        table: table(),
-        text: escaped(prefix, true)?,
-        is_prefix: true,
-        with_values: false,
-        after: None,
-        at: None,
-    };
+    let mut query = EntryQuery::new(table(), escaped(prefix, true)?, true);
     // If an earlier attempt has begun the deletion, keys that came after that stay.
     let mut begun_at = Revision(u64::MAX);
     loop {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use hivemind_types::duration_text::milliseconds;
 use hivemind_types::wire::timing::Timing;
 use serde::{Deserialize, Serialize};
 
@@ -31,10 +32,6 @@ impl From<Timing> for ClusterTiming {
             replace_after_ms: milliseconds(timing.replace_after),
         }
     }
-}
-
-fn milliseconds(time: Duration) -> u64 {
-    time.as_millis().try_into().unwrap_or(u64::MAX)
 }
 
 /// New times of the cluster, in milliseconds. A missing one stays as it is.

@@ -172,14 +172,7 @@ async fn until_free(
     transaction: &Transaction,
     key: &str,
 ) -> Result<bool, ApiError> {
-    let query = EntryQuery {
-        table: transaction.table.clone(),
-        text: key.to_owned(),
-        is_prefix: false,
-        with_values: false,
-        after: None,
-        at: None,
-    };
+    let query = EntryQuery::new(transaction.table.clone(), key.to_owned(), false);
     let found = region
         .in_time(
             keys.entries(query, region.consistency()),

@@ -341,13 +341,7 @@ impl<'a> RegionAccess<'a> {
         let known = self.request.options.after_revision;
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
         loop {
-            let query = Query::Newest {
-                stream: stream.clone(),
-                filter: filter.clone(),
-                prefix: String::new(),
-                after: None,
-                limit: 1,
-            };
+            let query = Query::newest(stream.clone(), filter.clone(), 1);
             let mut page = self.records(&query).await?;
             // A key with wildcards selects other keys.
             let found = page.records.pop().filter(|record| record.subject == *key);

@@ -28,13 +28,7 @@ pub(super) struct CurrentLease {
 impl RegistryAccess<'_> {
     /// Reads a lease with a quorum, never from the cache of this host.
     pub(super) async fn current_lease(&self, service: &LockName) -> Result<CurrentLease, ApiError> {
-        let query = Query::Newest {
-            stream: self.table.clone(),
-            filter: lease_filter(service)?,
-            prefix: String::new(),
-            after: None,
-            limit: 1,
-        };
+        let query = Query::newest(self.table.clone(), lease_filter(service)?, 1);
         let found = none_without_table(RegionAccess::new(self.request).records(&query).await)?;
         Ok(found
             .map(|mut found| CurrentLease {

@@ -132,13 +132,7 @@ impl RegistryAccess<'_> {
     pub(super) async fn prepare_lease(&self, service: &EntryName) -> Result<(), ApiError> {
         let filter = SubjectFilter::new(&format!("srv/{service}/*")).map_err(bad_path)?;
         // One of the two can be the lease.
-        let query = Query::Newest {
-            stream: self.table.clone(),
-            filter,
-            prefix: String::new(),
-            after: None,
-            limit: 2,
-        };
+        let query = Query::newest(self.table.clone(), filter, 2);
         let found = or_unseen(none_without_table(self.region.records(&query).await))?;
         if found.is_some_and(|found| {
             found

@@ -466,13 +466,7 @@ impl<'a> RegistryAccess<'a> {
     /// The newest record of a key.
     async fn newest(&self, key: &Subject) -> Result<Option<Arc<Record>>, ApiError> {
         let filter = SubjectFilter::new(key.as_str()).map_err(bad_path)?;
-        let query = Query::Newest {
-            stream: self.table.clone(),
-            filter,
-            prefix: String::new(),
-            after: None,
-            limit: 1,
-        };
+        let query = Query::newest(self.table.clone(), filter, 1);
         Ok(none_without_table(self.region.records(&query).await)?
             .and_then(|mut found| found.records.pop()))
     }

@@ -5,10 +5,11 @@ use std::time::Duration;
 use axum::http::HeaderValue;
 use axum::response::Response;
 use hivemind_api::model::{ApiErrorKind, Readiness};
+use hivemind_core::duration_text::milliseconds;
 use hivemind_core::machine::Phase;
 use hivemind_services::catalog::is_collecting;
 
-use super::{milliseconds, phase};
+use super::phase;
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
 use crate::operation::{Operation, Route};

@@ -10,6 +10,7 @@ use std::time::{Duration, SystemTime};
 use axum::response::Response;
 use hivemind_api::model::{Certificate, Condition, MemberRef, Phase, Role, Status, TableCopy};
 use hivemind_api::rfc3339;
+use hivemind_core::duration_text::milliseconds;
 use hivemind_core::time::Timestamp;
 use hivemind_core::{machine, view};
 use hivemind_pki::Validity;
@@ -123,10 +124,6 @@ fn own_state_machines(view: &view::View) -> Vec<String> {
     all.filter(|info| info.has_member(view.node) || state.takes_part(view.node, &info.name))
         .map(|info| info.name.to_string())
         .collect()
-}
-
-pub(super) fn milliseconds(time: Duration) -> u64 {
-    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 fn table_copy(copy: CopyStatus) -> TableCopy {
