@@ -114,11 +114,7 @@ pub fn status(overview: &Overview, health: &str) -> String {
 
 /// The number of members that vote.
 fn voter_count(view: &Arc<View>) -> usize {
-    view.cluster_state
-        .raft_members()
-        .keys()
-        .filter(|node| view.cluster_state.is_voter(**node))
-        .count()
+    view.cluster_state.voters().count()
 }
 
 /// The leader of the highest term. The term is 0 if only nodes that do not vote know the leader.

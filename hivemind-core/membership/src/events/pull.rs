@@ -238,11 +238,7 @@ impl PullState {
                 .any(|&node| !cluster_state.is_member(node))
         };
         if candidates.is_empty() && (self.may_ask_voters || has_unknown_member()) {
-            let voters = cluster_state
-                .raft_members()
-                .keys()
-                .copied()
-                .filter(|node| cluster_state.is_voter(*node));
+            let voters = cluster_state.voters();
             candidates = voters.filter(is_usable).collect();
         }
         ctx.rng.sample(&candidates, 1).pop()

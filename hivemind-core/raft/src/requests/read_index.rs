@@ -246,15 +246,7 @@ impl<S: StateMachine> ReadHandler<'_, S> {
                 GroupMessage::ReadIndex { id },
                 ctx,
             ),
-            None => self.core.answer(
-                id.node,
-                GroupMessage::ReadIndexResponse {
-                    id,
-                    index: None,
-                    raft_index: 0,
-                },
-                ctx,
-            ),
+            None => self.fail_remote_read(id, ctx),
         }
         Ok(())
     }
@@ -338,16 +330,17 @@ impl<S: StateMachine> ReadHandler<'_, S> {
     /// Those nodes then ask another voter.
     pub(crate) fn fail_remote_reads(&mut self, ctx: &mut S::Context<'_>) {
         for id in self.pending.take_unconfirmed() {
-            self.core.answer(
-                id.node,
-                GroupMessage::ReadIndexResponse {
-                    id,
-                    index: None,
-                    raft_index: 0,
-                },
-                ctx,
-            );
+            self.fail_remote_read(id, ctx);
         }
+    }
+
+    fn fail_remote_read(&mut self, id: ProposalId, ctx: &mut S::Context<'_>) {
+        let response = GroupMessage::ReadIndexResponse {
+            id,
+            index: None,
+            raft_index: 0,
+        };
+        self.core.answer(id.node, response, ctx);
     }
 
     /// Sends all unanswered reads to a new leader.

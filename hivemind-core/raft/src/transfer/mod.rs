@@ -178,12 +178,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
         };
         match received {
             Ok(Received::Nothing) => {}
-            Ok(Received::Request(request)) => self.core.send(
-                from,
-                Channel::Ordered,
-                GroupMessage::SnapshotChunkRequest(request),
-                ctx,
-            ),
+            Ok(Received::Request(request)) => self.request_chunk(from, request, ctx),
             Ok(Received::Complete(offer)) if S::RUNS_PROGRAM => self.transfer.offer = Some(offer),
             Ok(Received::Complete(offer)) => self.take_offer(offer, ctx),
             Err(ChunkError::Invalid(reason)) => return Err(reason),
@@ -194,6 +189,16 @@ impl<S: StateMachine> TransferHandler<'_, S> {
             .record(from, self.core.raft.leader(), ctx.now().time);
         self.continue_transfer(ctx);
         Ok(())
+    }
+
+    fn request_chunk(
+        &mut self,
+        from: NodeId,
+        request: SnapshotChunkRequest,
+        ctx: &mut S::Context<'_>,
+    ) {
+        let message = GroupMessage::SnapshotChunkRequest(request);
+        self.core.send(from, Channel::Ordered, message, ctx);
     }
 
     /// Installs the [offered state](StateTransfer::offered_state).
@@ -302,12 +307,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
             }
             None => match receiver.files.next(ctx.now().time) {
                 Next::Wait => {}
-                Next::Ask(from, request) => self.core.send(
-                    from,
-                    Channel::Ordered,
-                    GroupMessage::SnapshotChunkRequest(request),
-                    ctx,
-                ),
+                Next::Ask(from, request) => self.request_chunk(from, request, ctx),
                 Next::Install(offer) => self.install(*offer),
             },
         }
@@ -414,12 +414,7 @@ impl<S: StateMachine> TransferHandler<'_, S> {
         if let Some((from, request)) =
             reminder.or_else(|| self.core.raft.retry_chunk_request(ctx.now().time))
         {
-            self.core.send(
-                from,
-                Channel::Ordered,
-                GroupMessage::SnapshotChunkRequest(request),
-                ctx,
-            );
+            self.request_chunk(from, request, ctx);
         }
     }
 

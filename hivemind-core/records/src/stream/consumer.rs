@@ -442,6 +442,13 @@ impl Consumer {
         }
     }
 
+    /// Whether the filter selects a record.
+    fn selects(&self, record: &Record, source: Source<'_>) -> bool {
+        self.config
+            .filter
+            .matches(&record.subject, source.separator)
+    }
+
     /// Gives records to a reader. It stops before a lost one, which a salvage may bring back.
     pub(crate) fn deliver(
         &mut self,
@@ -501,11 +508,7 @@ impl Consumer {
                 break;
             };
             self.cursor = record.revision;
-            if self
-                .config
-                .filter
-                .matches(&record.subject, source.separator)
-            {
+            if self.selects(record, source) {
                 let must_wait = self.pending.is_blocked(&record.subject)
                     || (defers_stuck && self.pending.is_stuck(&record.subject));
                 let (attempts, state) = if must_wait {
@@ -563,12 +566,7 @@ impl Consumer {
             let Some(record) = unless_lost(record)? else {
                 return Ok(());
             };
-            if number == max_scanned
-                || self
-                    .config
-                    .filter
-                    .matches(&record.subject, source.separator)
-            {
+            if number == max_scanned || self.selects(&record, source) {
                 return Ok(());
             }
             self.cursor = record.revision;
@@ -634,11 +632,7 @@ impl Consumer {
             if number == max_scanned {
                 return Ok(true);
             }
-            if self
-                .config
-                .filter
-                .matches(&record.subject, source.separator)
-            {
+            if self.selects(&record, source) {
                 if !self.pending.is_blocked(&record.subject) {
                     return Ok(true);
                 }
@@ -676,11 +670,8 @@ impl Consumer {
             while permits.len() < max
                 && let Some(record) = unless_lost(records.next().transpose())?.flatten()
             {
-                let is_free = self
-                    .config
-                    .filter
-                    .matches(&record.subject, source.separator)
-                    && !self.pending.is_blocked(&record.subject);
+                let is_free =
+                    self.selects(&record, source) && !self.pending.is_blocked(&record.subject);
                 if is_free && subjects.insert(record.subject.clone()) {
                     permits.push(record.revision);
                 }
@@ -715,13 +706,7 @@ impl Consumer {
     ) -> Result<Option<Arc<Record>>, ReadError> {
         let next = unless_lost(source.after(scan.through).next().transpose())?.flatten();
         Ok(next
-            .filter(|record| {
-                self.pending.len() == 0
-                    && self
-                        .config
-                        .filter
-                        .matches(&record.subject, source.separator)
-            })
+            .filter(|record| self.pending.len() == 0 && self.selects(record, source))
             .map(SharedRecord::into_arc))
     }
 

@@ -298,6 +298,16 @@ pub(crate) enum ReplicaOutput {
     Failed(String),
 }
 
+impl ReplicaOutput {
+    /// Tells a requester that this replica does not respond to its query.
+    fn no_answer(requester: Asker) -> Self {
+        ReplicaOutput::Answer {
+            requester,
+            answer: None,
+        }
+    }
+}
+
 pub(crate) trait Replica: Send {
     /// Starts a new group, together with the other voters.
     fn bootstrap(

@@ -643,10 +643,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
         self.outputs.extend(
             self.unasked
                 .drain(..)
-                .map(|(requester, _)| ReplicaOutput::Answer {
-                    requester,
-                    answer: None,
-                }),
+                .map(|(requester, _)| ReplicaOutput::no_answer(requester)),
         );
         self.outputs.extend(
             self.queries
@@ -865,11 +862,7 @@ impl<D: ReplicatedData> Replica for ReplicaSlot<D> {
     }
 
     fn give_up(&mut self, requester: Option<Asker>) {
-        self.outputs
-            .extend(requester.map(|requester| ReplicaOutput::Answer {
-                requester,
-                answer: None,
-            }));
+        self.outputs.extend(requester.map(ReplicaOutput::no_answer));
     }
 
     fn process(&mut self, may_use_data: bool, ctx: &mut Context<'_>) -> bool {

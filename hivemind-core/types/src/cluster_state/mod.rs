@@ -531,6 +531,14 @@ impl ClusterState {
         self.raft_members.get(&node) == Some(&VotingStatus::Voter)
     }
 
+    /// Whether `node` is a voter, a learner, or neither.
+    pub fn voting_status(&self, node: NodeId) -> VotingStatus {
+        self.raft_members
+            .get(&node)
+            .copied()
+            .unwrap_or(VotingStatus::None)
+    }
+
     /// The learners, by id.
     pub fn learners(&self) -> impl Iterator<Item = NodeId> {
         self.raft_members

@@ -281,15 +281,7 @@ impl Comparison<'_> {
             .cloned()
             .collect();
         let labels: BTreeSet<String> = services.iter().map(|name| names::label(name)).collect();
-        services.extend(
-            rules
-                .services
-                .prefixes
-                .keys()
-                .map(String::as_str)
-                .chain([""])
-                .map(any_with_prefix),
-        );
+        services.extend(rules.services.all_prefixes().map(any_with_prefix));
         for grant in client.grants.names() {
             let name = grant
                 .strip_prefix("register ")

@@ -324,13 +324,7 @@ impl<'a> KeyGrants<'a> {
                 access.name()
             ));
         }
-        let prefixes: BTreeSet<&str> = self
-            .rules
-            .prefixes
-            .keys()
-            .map(String::as_str)
-            .chain([""])
-            .collect();
+        let prefixes: BTreeSet<&str> = self.rules.all_prefixes().collect();
         let mut folders: BTreeSet<String> = self
             .protected
             .iter()

@@ -104,12 +104,7 @@ impl Protections {
             anonymous.access(&any_with_prefix(prefix)) == Access::Deny
                 && guard(&wanted, &any_with_prefix(prefix)).is_none()
         };
-        let prefixes: BTreeSet<&str> = anonymous
-            .prefixes
-            .keys()
-            .map(String::as_str)
-            .chain([""])
-            .collect();
+        let prefixes: BTreeSet<&str> = anonymous.all_prefixes().collect();
         for prefix in prefixes.into_iter().filter(is_open_later) {
             let detail = "outside the protected paths, all hosts can read them; protect a new folder first, with `hivemind kv protect PATH`";
             let subject = if prefix.is_empty() {

@@ -276,12 +276,7 @@ fn whole_prefixes(
     closed: &BTreeSet<String>,
     losses: &mut Vec<String>,
 ) -> Vec<String> {
-    let written: BTreeSet<&str> = services
-        .prefixes
-        .keys()
-        .map(String::as_str)
-        .chain([""])
-        .collect();
+    let written: BTreeSet<&str> = services.all_prefixes().collect();
     let (allowed, limited): (Vec<&str>, Vec<&str>) = written
         .into_iter()
         .partition(|prefix| services.access(&any_with_prefix(prefix)) == Access::Write);

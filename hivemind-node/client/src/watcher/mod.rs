@@ -77,23 +77,10 @@ impl RegionClient {
     /// ```
     pub fn watch_keys(&self, prefix: &str) -> RecordWatcher {
         let filter = RecordSelection::filter_for_prefix(prefix);
-        let mut cursor = WatchCursor::new(
-            RecordSelection::new(self.table(), filter).with_prefix(prefix),
-            ReadStart::Oldest,
-        );
-        cursor.list(Consistency::Latest);
-        RecordWatcher {
-            client: self.clone(),
-            cursor,
-            has_started: false,
-            is_position_known: true,
-            page: WATCH_BATCH,
-            pieces: None,
-            allows_stale: false,
-            is_stale: false,
-            has_listed: false,
-            grants_checked: None,
-        }
+        let selection = RecordSelection::new(self.table(), filter).with_prefix(prefix);
+        let mut watcher = RecordWatcher::of(self.clone(), selection, ReadStart::Oldest);
+        watcher.cursor.list(Consistency::Latest);
+        watcher
     }
 
     /// Like [`watch_keys`](Self::watch_keys). If there is no quorum, the first keys are from the
@@ -158,9 +145,13 @@ impl RecordWatcher {
         filter: SubjectFilter,
         from: ReadStart,
     ) -> Self {
+        RecordWatcher::of(client, RecordSelection::new(stream, filter), from)
+    }
+
+    fn of(client: RegionClient, selection: RecordSelection, from: ReadStart) -> Self {
         RecordWatcher {
             client,
-            cursor: WatchCursor::new(RecordSelection::new(stream, filter), from),
+            cursor: WatchCursor::new(selection, from),
             has_started: false,
             page: WATCH_BATCH,
             pieces: None,

@@ -34,6 +34,7 @@ use super::store::Store;
 use crate::NodeHandle;
 use crate::driver::Request;
 use crate::group_calls::{group_of, result_of};
+use crate::handle::is_temporary;
 use crate::pipeline::{Pipeline, max_chunk_size};
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
@@ -437,16 +438,6 @@ async fn propose(
         .await
         .map_err(|_| ClientError::Unavailable)?;
     Ok(call)
-}
-
-fn is_temporary(error: &ClientError) -> bool {
-    matches!(
-        error,
-        ClientError::Busy
-            | ClientError::NotReady { .. }
-            | ClientError::OutcomeUnknown
-            | ClientError::Unavailable
-    )
 }
 
 fn bytes_in_command(entry: &Entry) -> usize {

@@ -47,6 +47,18 @@ pub(crate) struct AgentInputs {
     pub(crate) role_labels: Vec<String>,
 }
 
+/// The services that this host has published. Empty if there are none, or the node has stopped.
+pub(crate) async fn own_services(node: &NodeHandle) -> HostServices {
+    let section = node
+        .query(|machine| machine.own_section(&HostServices::kind()))
+        .await
+        .ok()
+        .flatten();
+    section
+        .and_then(|body| HostServices::decode(&body).ok())
+        .unwrap_or_default()
+}
+
 /// Keeps the description of this host in the region up to date.
 pub(crate) async fn describe_host(
     node: &NodeHandle,
@@ -65,14 +77,7 @@ pub(crate) async fn describe_host(
         .wait_for_status(|status| status.machine.phase == Phase::Member)
         .await
     {
-        let section = node
-            .query(|machine| machine.own_section(&HostServices::kind()))
-            .await
-            .ok()
-            .flatten();
-        let services = section
-            .and_then(|body| HostServices::decode(&body).ok())
-            .unwrap_or_default();
+        let services = own_services(node).await;
         let mut description = HostDescription {
             roles: status
                 .roles

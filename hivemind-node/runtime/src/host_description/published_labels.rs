@@ -1,10 +1,11 @@
 //! Passes the labels of this host to the role that publishes its services, so that all readers of
 //! services know them.
 
-use hivemind_sections::catalog::{ChangeRequest, HostServices};
-use hivemind_sections::{Section as _, ServiceRegistry};
+use hivemind_sections::ServiceRegistry;
+use hivemind_sections::catalog::ChangeRequest;
 use tokio::sync::watch;
 
+use super::own_services;
 use crate::NodeHandle;
 use crate::commands::Commands;
 
@@ -12,14 +13,14 @@ use crate::commands::Commands;
 /// config.
 pub(crate) async fn publish_labels(node: &NodeHandle, mut commands: watch::Receiver<Commands>) {
     // After an orderly restart, the role continues with the former labels.
-    let mut has_sent_any = !published_labels(node).await.is_empty();
+    let mut has_sent_any = !own_services(node).await.labels.is_empty();
     loop {
         let labels = commands.borrow_and_update().labels.clone();
         let seq = node.status().machine.own_seq;
         has_sent_any |= !labels.is_empty();
         if has_sent_any
             && let Some(registry) = node.role_handle::<ServiceRegistry>()
-            && published_labels(node).await != labels
+            && own_services(node).await.labels != labels
         {
             let request = ChangeRequest {
                 labels: Some(labels),
@@ -34,16 +35,4 @@ pub(crate) async fn publish_labels(node: &NodeHandle, mut commands: watch::Recei
             else => std::future::pending::<()>().await,
         }
     }
-}
-
-async fn published_labels(node: &NodeHandle) -> Vec<String> {
-    let section = node
-        .query(|machine| machine.own_section(&HostServices::kind()))
-        .await
-        .ok()
-        .flatten();
-    section
-        .and_then(|body| HostServices::decode(&body).ok())
-        .unwrap_or_default()
-        .labels
 }

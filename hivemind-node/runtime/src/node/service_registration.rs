@@ -15,6 +15,7 @@ use hivemind_sections::{
 };
 
 use crate::NodeHandle;
+use crate::host_description::own_services;
 
 /// The services that the application offers on this machine.
 pub(super) struct OfferedServices {
@@ -138,14 +139,7 @@ impl Role for Publisher {
 pub(super) async fn mark_as_ephemeral(node: &NodeHandle) {
     loop {
         let seq = node.status().machine.own_seq;
-        let section = node
-            .query(|machine| machine.own_section(&HostServices::kind()))
-            .await
-            .ok()
-            .flatten();
-        let services = section
-            .and_then(|body| HostServices::decode(&body).ok())
-            .unwrap_or_default();
+        let services = own_services(node).await;
         if !services.is_ephemeral
             && !services.entries.is_empty()
             && let Some(registry) = node.role_handle::<ServiceRegistry>()

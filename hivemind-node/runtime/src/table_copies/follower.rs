@@ -27,6 +27,7 @@ use super::{
     database_thread, filter_for_voters, has_replica,
 };
 use crate::NodeHandle;
+use crate::handle::is_temporary;
 
 /// The time between attempts while no voter responds.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -89,10 +90,7 @@ impl TableCopies {
         if has_replica(view, region) {
             return;
         }
-        let id = TableId {
-            region: Arc::clone(region),
-            table: stream.clone(),
-        };
+        let id = TableId::new(region, stream);
         let mut entries = self.entries.lock();
         entries.counter += 1;
         let counter = entries.counter;
@@ -501,15 +499,4 @@ impl Follower {
             Ok(())
         }
     }
-}
-
-/// Whether an error ends without an operator, or `hivemind problems` already reports it.
-fn is_temporary(error: &ClientError) -> bool {
-    matches!(
-        error,
-        ClientError::Unavailable
-            | ClientError::NotReady { .. }
-            | ClientError::Busy
-            | ClientError::OutcomeUnknown
-    )
 }

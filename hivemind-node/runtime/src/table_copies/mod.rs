@@ -62,6 +62,13 @@ pub(crate) struct TableId {
 }
 
 impl TableId {
+    fn new(region: &Arc<str>, table: &StreamName) -> Self {
+        TableId {
+            region: Arc::clone(region),
+            table: table.clone(),
+        }
+    }
+
     fn registry() -> Self {
         TableId {
             region: RegionName::GLOBAL.into(),
@@ -316,10 +323,7 @@ impl TableCopies {
         self.entries
             .lock()
             .tables
-            .get(&TableId {
-                region: Arc::clone(region),
-                table: table.clone(),
-            })
+            .get(&TableId::new(region, table))
             .is_some_and(|entry| entry.copy.is_some())
     }
 
@@ -329,10 +333,7 @@ impl TableCopies {
         let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
             return None;
         };
-        let id = TableId {
-            region: Arc::clone(region),
-            table: stream.clone(),
-        };
+        let id = TableId::new(region, stream);
         let copied = self
             .entries
             .lock()
@@ -396,10 +397,7 @@ impl TableCopies {
         let (Query::Newest { stream, .. } | Query::Records { stream, .. }) = query else {
             return None;
         };
-        let id = TableId {
-            region: Arc::clone(region),
-            table: stream.clone(),
-        };
+        let id = TableId::new(region, stream);
         let (copy, stale_since) = {
             let entries = self.entries.lock();
             let entry = entries.tables.get(&id)?;
@@ -445,10 +443,7 @@ impl TableCopies {
         else {
             return None;
         };
-        let id = TableId {
-            region: Arc::clone(region),
-            table: stream.clone(),
-        };
+        let id = TableId::new(region, stream);
         let mut changed = self.entries.lock().tables.get(&id)?.changed.subscribe();
         let mut from = *from;
         let deadline = Instant::now() + MAX_WAIT;

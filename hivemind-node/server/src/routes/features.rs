@@ -153,51 +153,28 @@ fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
 }
 
 async fn enable_feature(request: &RequestContext) -> Result<Response, ApiError> {
-    let feature = named_feature(request)?;
-    change(
-        request,
-        &feature,
-        ControlOperation::EnableFeature {
-            feature: feature.clone(),
-        },
-        "enable",
-    )
-    .await
+    let command = |feature| ControlOperation::EnableFeature { feature };
+    change(request, command, "enable").await
 }
 
 async fn hold_feature(request: &RequestContext) -> Result<Response, ApiError> {
-    let feature = named_feature(request)?;
-    change(
-        request,
-        &feature,
-        ControlOperation::HoldFeature {
-            feature: feature.clone(),
-        },
-        "hold",
-    )
-    .await
+    let command = |feature| ControlOperation::HoldFeature { feature };
+    change(request, command, "hold").await
 }
 
 async fn release_feature(request: &RequestContext) -> Result<Response, ApiError> {
-    let feature = named_feature(request)?;
-    change(
-        request,
-        &feature,
-        ControlOperation::ReleaseFeature {
-            feature: feature.clone(),
-        },
-        "release",
-    )
-    .await
+    let command = |feature| ControlOperation::ReleaseFeature { feature };
+    change(request, command, "release").await
 }
 
 /// Proposes a command about a feature, or checks it in a dry run.
 async fn change(
     request: &RequestContext,
-    feature: &FeatureName,
-    command: ControlOperation,
+    command_for: fn(FeatureName) -> ControlOperation,
     action: &str,
 ) -> Result<Response, ApiError> {
+    let feature = &named_feature(request)?;
+    let command = command_for(feature.clone());
     let name = feature.to_string();
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;

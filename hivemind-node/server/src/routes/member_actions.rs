@@ -250,14 +250,6 @@ fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> Contro
     }
 }
 
-fn status_of(view: &View, member: &MemberInfo) -> VotingStatus {
-    view.cluster_state
-        .raft_members()
-        .get(&member.node)
-        .copied()
-        .unwrap_or(VotingStatus::None)
-}
-
 /// Whether a member votes and no other one can replace it.
 fn is_last_voter(view: &View, member: &MemberInfo) -> bool {
     let state = &view.cluster_state;
@@ -274,7 +266,9 @@ fn check(view: &View, action: Action, member: &MemberInfo) -> Result<(), Refusal
     let node = member.node;
     match action {
         Action::AddVoter if !member.voter_eligible => Err(Refusal::NotEligible { node }),
-        Action::RemoveVoter if status_of(view, member) == VotingStatus::None => {
+        Action::RemoveVoter
+            if view.cluster_state.voting_status(member.node) == VotingStatus::None =>
+        {
             Err(Refusal::NotVoting { node })
         }
         Action::Leave | Action::Evict | Action::RemoveVoter if is_last_voter(view, member) => {
@@ -303,7 +297,8 @@ async fn wait_until_in_effect(
         Action::RemoveVoter => VotingStatus::None,
     };
     let reached = request.app.handle.wait_for_view(|view| {
-        view.cluster_state.position().index >= position.index && status_of(view, member) == wanted
+        view.cluster_state.position().index >= position.index
+            && view.cluster_state.voting_status(member.node) == wanted
     });
     match timeout_at(request.deadline, reached).await {
         Ok(Some(view)) => Ok(view.cluster_state.position()),

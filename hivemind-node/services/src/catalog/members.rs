@@ -70,13 +70,7 @@ pub(super) fn with_host(view: &View, member: &MemberInfo, host: Option<&CatalogH
             .map(|until| until.0),
         drained: member.is_drained,
         drain_reason: member.drain_reason.as_ref().map(ToString::to_string),
-        voting_status: voting_status(
-            view.cluster_state
-                .raft_members()
-                .get(&member.node)
-                .copied()
-                .unwrap_or(VotingStatus::None),
-        ),
+        voting_status: voting_status(view.cluster_state.voting_status(member.node)),
         voter_eligible: member.voter_eligible,
         grants: member.grants.names(),
         neighborhood: view

@@ -54,14 +54,10 @@ pub(super) fn leader(request: &Request<'_>) -> Reply {
 
 pub(super) fn peers(request: &Request<'_>) -> Reply {
     let view = request.status_view()?;
-    let voters = view
-        .cluster_state
-        .raft_members()
-        .keys()
-        .filter(|node| view.cluster_state.is_voter(**node));
+    let voters = view.cluster_state.voters();
     Ok(json(
         &voters
-            .filter_map(|node| address(&view, *node))
+            .filter_map(|node| address(&view, node))
             .collect::<Vec<_>>(),
     ))
 }

@@ -105,11 +105,7 @@ const fn get(path: &'static str, parameters: &'static [&'static str], handler: H
 const fn put(path: &'static str, parameters: &'static [&'static str], handler: Handler) -> Route {
     Route {
         method: "PUT",
-        path,
-        parameters,
-        body: Body::None,
-        is_strict: false,
-        handler,
+        ..get(path, parameters, handler)
     }
 }
 
@@ -120,11 +116,7 @@ const fn delete(
 ) -> Route {
     Route {
         method: "DELETE",
-        path,
-        parameters,
-        body: Body::None,
-        is_strict: false,
-        handler,
+        ..get(path, parameters, handler)
     }
 }
 

@@ -168,18 +168,12 @@ impl ZoneEdit {
         if old.as_deref() == server.as_ref() {
             return;
         }
-        let before = old.as_ref().map(|old| {
-            (
-                old.joined,
-                member_records::name_server_records(&self.zone.settings, old),
-            )
-        });
-        let after = server.as_ref().map(|new| {
-            (
-                new.joined,
-                member_records::name_server_records(&self.zone.settings, new),
-            )
-        });
+        let records_of = |server: &NameServer| {
+            let names = member_records::name_server_records(&self.zone.settings, server);
+            (server.joined, names)
+        };
+        let before = old.as_deref().map(records_of);
+        let after = server.as_ref().map(records_of);
         let distance = &Distance::default();
         self.replace_records(
             node,

@@ -250,11 +250,7 @@ impl VoterState {
 }
 
 fn is_valid_change(change: VotingChange, cluster_state: &ClusterState) -> bool {
-    let now = cluster_state
-        .raft_members()
-        .get(&change.node)
-        .copied()
-        .unwrap_or(VotingStatus::None);
+    let now = cluster_state.voting_status(change.node);
     let is_step = match (now, change.status) {
         (VotingStatus::None, VotingStatus::Learner)
         | (VotingStatus::Learner, VotingStatus::Voter | VotingStatus::None)

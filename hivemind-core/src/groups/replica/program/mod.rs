@@ -67,10 +67,7 @@ impl ProgramRunner {
         now: Time,
     ) {
         if self.queries.len() + self.waits.len() >= MAX_WAITING {
-            outputs.push_back(ReplicaOutput::Answer {
-                requester,
-                answer: None,
-            });
+            outputs.push_back(ReplicaOutput::no_answer(requester));
         } else if !self.waits.add(requester, &query, now) {
             self.queries.push_back((requester, query));
         }
@@ -188,10 +185,7 @@ impl ProgramRunner {
             batch.close(&mut self.queries, outputs);
             // Earlier, its sender would take the query to the next voter, and make that hang too.
             if job_time >= MAX_REQUEST_TIME {
-                outputs.extend(batch.give_up().map(|requester| ReplicaOutput::Answer {
-                    requester,
-                    answer: None,
-                }));
+                outputs.extend(batch.give_up().map(ReplicaOutput::no_answer));
             }
         }
         if job_time >= MAX_JOB_TIME && group.is_leader() && !group.is_transferring_leadership() {
@@ -236,10 +230,7 @@ impl ProgramRunner {
     pub(crate) fn stop(mut self, outputs: &mut Outputs) {
         if let Some(batch) = &mut self.batch {
             batch.close(&mut self.queries, outputs);
-            outputs.extend(batch.give_up().map(|requester| ReplicaOutput::Answer {
-                requester,
-                answer: None,
-            }));
+            outputs.extend(batch.give_up().map(ReplicaOutput::no_answer));
         }
         self.pass_queries_on(outputs);
     }
@@ -262,10 +253,7 @@ impl ProgramRunner {
         outputs.extend(self.queries.drain(..).chain(self.waits.drain()).map(
             |(requester, query)| match requester {
                 Asker::Driver(request) => ReplicaOutput::Unanswered { request, query },
-                Asker::Node(_) => ReplicaOutput::Answer {
-                    requester,
-                    answer: None,
-                },
+                Asker::Node(_) => ReplicaOutput::no_answer(requester),
             },
         ));
     }

@@ -75,6 +75,11 @@ impl NameRules {
             .unwrap_or(self.default)
     }
 
+    /// The prefixes that have a rule, and the empty one, for which the default holds.
+    pub(crate) fn all_prefixes(&self) -> impl Iterator<Item = &str> {
+        self.prefixes.keys().map(String::as_str).chain([""])
+    }
+
     /// Names that together meet each rule, and the default.
     pub(crate) fn samples(&self) -> impl Iterator<Item = String> {
         let of_prefixes = self

@@ -385,11 +385,7 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
     text.gauge(
         "hivemind_voters",
         "Voters of the Raft group.",
-        view.cluster_state
-            .raft_members()
-            .keys()
-            .filter(|node| view.cluster_state.is_voter(**node))
-            .count(),
+        view.cluster_state.voters().count(),
     );
 }
 

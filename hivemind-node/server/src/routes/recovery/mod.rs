@@ -367,20 +367,9 @@ async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
 }
 
 async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiError> {
-    let respond = |outcome, position: Position| {
-        request.respond(
-            &*request.view_after_change()?,
-            &RecoveryKeyResult {
-                outcome,
-                position: position.to_string(),
-            },
-        )
-    };
     if request.options.dry_run {
-        return respond(
-            ActionOutcome::DryRun,
-            view_for_dry_run(request).await?.cluster_state.position(),
-        );
+        let position = view_for_dry_run(request).await?.cluster_state.position();
+        return key_result(request, ActionOutcome::DryRun, position);
     }
     let position = commit(
         request,
@@ -389,7 +378,7 @@ async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiE
     )
     .await?;
     tracing::info!(%position, "acknowledged the last recovery over HTTP");
-    respond(ActionOutcome::Committed, position)
+    key_result(request, ActionOutcome::Committed, position)
 }
 
 async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiError> {
@@ -400,20 +389,10 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
         .and_then(|bytes| bytes.try_into().ok())
         .map(PublicKey);
     let key = key.ok_or_else(|| bad_body("`public_key` must have 64 hexadecimal digits"))?;
-    let respond = |outcome, position: Position| {
-        request.respond(
-            &*request.view_after_change()?,
-            &RecoveryKeyResult {
-                outcome,
-                position: position.to_string(),
-            },
-        )
-    };
+
     if request.options.dry_run {
-        return respond(
-            ActionOutcome::DryRun,
-            view_for_dry_run(request).await?.cluster_state.position(),
-        );
+        let position = view_for_dry_run(request).await?.cluster_state.position();
+        return key_result(request, ActionOutcome::DryRun, position);
     }
     let position = commit(
         request,
@@ -422,7 +401,17 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
     )
     .await?;
     tracing::info!(%position, "replaced the recovery key over HTTP");
-    respond(ActionOutcome::Committed, position)
+    key_result(request, ActionOutcome::Committed, position)
+}
+
+fn key_result(
+    request: &RequestContext,
+    outcome: ActionOutcome,
+    position: Position,
+) -> Result<Response, ApiError> {
+    let position = position.to_string();
+    let result = RecoveryKeyResult { outcome, position };
+    request.respond(&*request.view_after_change()?, &result)
 }
 
 fn refused(error: RecoveryError) -> ApiError {
