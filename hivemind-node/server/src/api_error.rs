@@ -34,10 +34,30 @@ impl ApiError {
         }
     }
 
+    pub(super) fn conflict(detail: impl Into<String>) -> Self {
+        ApiError::new(ApiErrorKind::Conflict, detail)
+    }
+
+    pub(super) fn not_found(detail: impl Into<String>) -> Self {
+        ApiError::new(ApiErrorKind::NotFound, detail)
+    }
+
+    pub(super) fn unavailable(detail: impl Into<String>) -> Self {
+        ApiError::new(ApiErrorKind::Unavailable, detail)
+    }
+
+    pub(super) fn bad_request(detail: impl Into<String>) -> Self {
+        ApiError::new(ApiErrorKind::BadRequest, detail)
+    }
+
+    pub(super) fn outcome_unknown(detail: impl Into<String>) -> Self {
+        ApiError::new(ApiErrorKind::OutcomeUnknown, detail)
+    }
+
     pub(super) fn lost_records(detail: String) -> Self {
         ApiError {
             is_about_lost_records: true,
-            ..ApiError::new(ApiErrorKind::Unavailable, detail)
+            ..ApiError::unavailable(detail)
         }
     }
 

@@ -299,7 +299,7 @@ mod tests {
     fn a_node_without_a_view_does_not_reject_credentials_as_unknown() {
         let headers =
             HeaderMap::from_iter([(header::AUTHORIZATION, "Bearer s3cret".parse().unwrap())]);
-        let starting = |_: &str| Err(ApiError::new(ApiErrorKind::Unavailable, "the node starts"));
+        let starting = |_: &str| Err(ApiError::unavailable("the node starts"));
         let error = check(
             starting,
             (Anonymous::None, "x"),

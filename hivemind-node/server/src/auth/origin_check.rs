@@ -58,14 +58,10 @@ pub(crate) fn check<T>(request: &Request<T>, allowed_hosts: &[String]) -> Result
         // send it.
         (None, _) if request.version() <= Version::HTTP_10 => {}
         (None, _) => {
-            return Err(ApiError::new(
-                ApiErrorKind::BadRequest,
-                "the `Host` header is missing",
-            ));
+            return Err(ApiError::bad_request("the `Host` header is missing"));
         }
         (Some(_), Some(_)) => {
-            return Err(ApiError::new(
-                ApiErrorKind::BadRequest,
+            return Err(ApiError::bad_request(
                 "the request has more than one `Host` header",
             ));
         }

@@ -210,7 +210,7 @@ impl Forwardable {
             let detail = format!(
                 "the outcome is unknown, because {cause}; check the state before you try again"
             );
-            ApiError::new(ApiErrorKind::OutcomeUnknown, detail).into_response()
+            ApiError::outcome_unknown(detail).into_response()
         }
     }
 

@@ -279,7 +279,7 @@ impl RequestPipeline {
     fn check(&self, client: ClientAddr, request: &Request<Incoming>) -> Result<(), ApiError> {
         if self.is_plaintext {
             let detail = "this port requires TLS, and the request was sent in plaintext with any credential in it; use https:// and the cluster's CA certificate";
-            return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
+            return Err(ApiError::bad_request(detail));
         }
         header_limits::check(request, &self.app.settings.limits)?;
         // The node that delivers a hook knows only its own ports. A notification must not write

@@ -72,8 +72,7 @@ pub(crate) async fn handle(
             () = shutdown.stopped(), if may_wait => Err("the node stops"),
             () = timeouts::node_blocked(app, limits.write_timeout), if !may_wait => Err("no answer in time; a change may have happened or not"),
         };
-        let response =
-            response.map_err(|reason| ApiError::new(ApiErrorKind::Unavailable, reason))?;
+        let response = response.map_err(ApiError::unavailable)?;
         if may_wait
             && response.status() != StatusCode::FORBIDDEN
             && credential.is_some_and(|credential| has_ended(app, credential))

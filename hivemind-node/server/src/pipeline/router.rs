@@ -130,12 +130,8 @@ async fn handle(
     let forwardable = Forwardable::new(operation, client, &parts.method, &parts.uri);
     let credential = authorize(exchange, operation, &parts.headers, options.dry_run)?;
     exchange.change.set_for(operation, options.dry_run);
-    let path_parameters = path_parameters.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            "the name in the path is not valid UTF-8",
-        )
-    })?;
+    let path_parameters = path_parameters
+        .ok_or_else(|| ApiError::not_found("the name in the path is not valid UTF-8"))?;
     let (body, mut upload_turn) =
         body::read(slot, body, max_body, app.settings.limits.request_timeout).await?;
     // A long poll would keep other uploads waiting.
@@ -307,8 +303,7 @@ fn check_body(
     mut bytes: Vec<u8>,
 ) -> Result<Vec<u8>, ApiError> {
     if headers.contains_key(header::CONTENT_RANGE) {
-        return Err(ApiError::new(
-            ApiErrorKind::BadRequest,
+        return Err(ApiError::bad_request(
             "a part cannot be written; send the whole content, without `Content-Range`",
         ));
     }

@@ -2,7 +2,6 @@
 //! it.
 
 use axum::http::Uri;
-use hivemind_api::model::ApiErrorKind;
 use hivemind_base::text_file;
 use serde_json::{Map, Value};
 
@@ -40,7 +39,7 @@ pub(crate) fn check(operation: &Operation, uri: &Uri, body: &[u8]) -> Result<boo
         if (is_parameter || asks_for_dry_run) && !is_redundant {
             let detail =
                 "this request has no body; nothing was changed; send its parameters in the query";
-            return Err(ApiError::new(ApiErrorKind::BadRequest, detail));
+            return Err(ApiError::bad_request(detail));
         }
     }
     Ok(!fields.is_empty())

@@ -78,12 +78,8 @@ pub(crate) async fn read(
             "the request body did not arrive in time",
         )
     };
-    let interrupted = |error| {
-        ApiError::new(
-            ApiErrorKind::BadRequest,
-            format!("the request body was interrupted: {error}"),
-        )
-    };
+    let interrupted =
+        |error| ApiError::bad_request(format!("the request body was interrupted: {error}"));
     let mut bytes = Vec::new();
     let mut turn = None;
     let mut deadline = Instant::now() + grace_period;

@@ -149,10 +149,7 @@ impl RequestContext {
         };
         match timeout_at(self.deadline, self.app.handle.read()).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(ReadError::Stopped)) => Err(ApiError::new(
-                ApiErrorKind::Unavailable,
-                "the node has stopped",
-            )),
+            Ok(Err(ReadError::Stopped)) => Err(ApiError::unavailable("the node has stopped")),
             Ok(Err(_)) | Err(_) => Err(no_quorum()),
         }
     }
@@ -195,7 +192,7 @@ impl RequestContext {
             return Ok(());
         }
         let detail = "this node is still collecting the services; try again, or ask another node";
-        Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1))
+        Err(ApiError::unavailable(detail).retry_after(1))
     }
 
     pub(crate) fn view(&self) -> Result<Arc<View>, ApiError> {
@@ -218,7 +215,7 @@ impl RequestContext {
         self.view().and_then(|_| {
             self.shared_catalog()
                 .current()
-                .ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "the node is not a member"))
+                .ok_or_else(|| ApiError::unavailable("the node is not a member"))
         })
     }
 
@@ -226,10 +223,7 @@ impl RequestContext {
     /// change is still valid.
     pub(crate) fn view_after_change(&self) -> Result<Arc<View>, ApiError> {
         let no_view = || {
-            ApiError::new(
-                ApiErrorKind::OutcomeUnknown,
-                "the change was made, but the node has no view to report it",
-            )
+            ApiError::outcome_unknown("the change was made, but the node has no view to report it")
         };
         self.app.handle.view().ok_or_else(no_view)
     }
@@ -280,12 +274,8 @@ impl RequestContext {
 
     /// The path's parameter as a member name.
     pub(crate) fn name(&self) -> Result<NodeName, ApiError> {
-        NodeName::new(self.path_parameter(0)).map_err(|error| {
-            ApiError::new(
-                ApiErrorKind::NotFound,
-                format!("not a valid member name: {error}"),
-            )
-        })
+        NodeName::new(self.path_parameter(0))
+            .map_err(|error| ApiError::not_found(format!("not a valid member name: {error}")))
     }
 
     /// Whether the client accepts an event stream.

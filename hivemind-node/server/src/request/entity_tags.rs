@@ -3,7 +3,6 @@
 
 use axum::http::{HeaderMap, HeaderName, header};
 use axum::response::Response;
-use hivemind_api::model::ApiErrorKind;
 use hivemind_core::regions::Revision;
 
 use crate::api_error::ApiError;
@@ -32,7 +31,7 @@ impl Tags {
             let detail = format!(
                 "`{name}` must be `*`, or revisions, which are values of the header `ETag`: \"17\""
             );
-            ApiError::new(ApiErrorKind::BadRequest, detail)
+            ApiError::bad_request(detail)
         };
         (!lines.is_empty())
             .then(|| {

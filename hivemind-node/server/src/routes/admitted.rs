@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, ApiErrorKind, EvictedToken,
-    MemberRef, MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
+    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, EvictedToken, MemberRef,
+    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
 };
 use hivemind_core::ids::{NodeId, NodeName, PublicKey};
 use hivemind_core::machine::Queries;
@@ -21,7 +21,8 @@ use hivemind_runtime::enroll::role_permissions;
 use tokio::time::timeout_at;
 
 use super::changes::{
-    choose_site, commit, parse_grants, parse_site, unconfirmed_voters, view_for_dry_run,
+    MAY_BE_RETRIED, choose_site, commit, parse_grants, parse_site, unconfirmed_voters,
+    view_for_dry_run,
 };
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
@@ -304,7 +305,7 @@ async fn gone_host(
                  `hivemind token delete ID`",
                 listed.join(", ")
             );
-            Err(ApiError::new(ApiErrorKind::Conflict, detail))
+            Err(ApiError::conflict(detail))
         }
     }
 }
@@ -378,10 +379,9 @@ async fn find_host(
         .into_iter()
         .find(|host| host.info.name == *name);
     host.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("no host `{name}` was admitted; `hivemind members --all` lists all hosts"),
-        )
+        ApiError::not_found(format!(
+            "no host `{name}` was admitted; `hivemind members --all` lists all hosts"
+        ))
     })
 }
 
@@ -462,10 +462,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             Err(refusal_error(request, &Refusal::Invalid { reason }))
         }
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
-            ApiErrorKind::OutcomeUnknown,
-            "the outcome is unknown; the same request again does no harm",
-        )),
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::outcome_unknown(MAY_BE_RETRIED)),
     }
 }
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, DryRunResult, RevokeResult, SiteResult};
+use hivemind_api::model::{ActionOutcome, DryRunResult, RevokeResult, SiteResult};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
@@ -22,6 +22,10 @@ use crate::request::context::{RequestContext, bad_body};
 /// What to do if the outcome of creating or revoking something is unknown.
 const OUTCOME_UNKNOWN: &str = "the outcome is unknown; list the existing ones, and revoke the unused one, before you try again";
 
+/// What to do if the outcome of an idempotent change is unknown.
+pub(super) const MAY_BE_RETRIED: &str =
+    "the outcome is unknown; the same request again does no harm";
+
 /// Proposes a command, and returns its position in the log. `if_unknown` is the text of the error if the outcome is unknown.
 pub(super) async fn commit(
     request: &RequestContext,
@@ -31,9 +35,7 @@ pub(super) async fn commit(
     match timeout_at(request.deadline, request.app.handle.propose(command)).await {
         Ok(Outcome::Committed { position }) => Ok(position),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => {
-            Err(ApiError::new(ApiErrorKind::OutcomeUnknown, if_unknown))
-        }
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::outcome_unknown(if_unknown)),
     }
 }
 
@@ -78,8 +80,8 @@ pub(super) fn created<T>(
         Some(Err(SecretCreationError::NotCommitted(
             Outcome::Committed { .. } | Outcome::OutcomeUnknown,
         )))
-        | None => Err(ApiError::new(ApiErrorKind::OutcomeUnknown, OUTCOME_UNKNOWN)),
-        Some(Err(error)) => Err(ApiError::new(ApiErrorKind::Unavailable, error.to_string())),
+        | None => Err(ApiError::outcome_unknown(OUTCOME_UNKNOWN)),
+        Some(Err(error)) => Err(ApiError::unavailable(error.to_string())),
     }
 }
 
@@ -141,12 +143,7 @@ pub(super) async fn choose_site(
             },
         );
     }
-    let position = commit(
-        request,
-        command,
-        "the outcome is unknown; the same request again does no harm",
-    )
-    .await?;
+    let position = commit(request, command, MAY_BE_RETRIED).await?;
     request.app.handle.wait_until_visible(position).await;
     tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
     request.respond(

@@ -116,7 +116,7 @@ async fn config(request: &RequestContext, query: &ConfigQuery) -> Result<Respons
                 "this node has no config of the host `{name}`, but it does not have all configs; ask a node with the role `observer`"
             )
         };
-        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+        return Err(ApiError::not_found(detail));
     };
     let contents = config.config.sections.iter().map(section_content).collect();
     let body = ConfigDetail {

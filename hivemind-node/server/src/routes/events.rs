@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::http::HeaderName;
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, EventPage};
+use hivemind_api::model::EventPage;
 use hivemind_core::ids::Index;
 use hivemind_runtime::NodeHandle;
 use hivemind_services::history::{Cursor, History};
@@ -89,8 +89,7 @@ async fn catch_up(request: &RequestContext) -> Result<(), ApiError> {
 async fn wait_for_history(request: &RequestContext, index: Index) -> Result<(), ApiError> {
     let reached = timeout_at(request.deadline, request.app.history.wait_for_index(index)).await;
     reached.map_err(|_| {
-        ApiError::new(
-            ApiErrorKind::Unavailable,
+        ApiError::unavailable(
             "this node does not have the latest events yet; try again, or ask another node",
         )
         .retry_after(1)
@@ -106,12 +105,9 @@ pub(super) fn last_event_id(request: &RequestContext) -> Result<Option<Cursor>, 
         return Ok(None);
     };
     let cursor = field::position(value.to_str().unwrap_or_default());
-    cursor.map(Some).map_err(|fault| {
-        ApiError::new(
-            ApiErrorKind::BadRequest,
-            format!("the header `Last-Event-ID` {fault}"),
-        )
-    })
+    cursor
+        .map(Some)
+        .map_err(|fault| ApiError::bad_request(format!("the header `Last-Event-ID` {fault}")))
 }
 
 async fn write_events(

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress,
-    Placement, SiteVoters, StateMachineReport, VoterCopy, VoterCopyState, VoterGroup,
+    CanStop, ComparisonReport, ComparisonResult, CopyComparison, CopyProgress, Placement,
+    SiteVoters, StateMachineReport, VoterCopy, VoterCopyState, VoterGroup,
 };
 use hivemind_core::groups::{CopyState, GroupHealth, StopObstacle};
 use hivemind_core::ids::{GroupId, NodeId};
@@ -63,7 +63,7 @@ impl Survey {
 
     async fn until(app: &AppState, deadline: Instant) -> Result<Survey, ApiError> {
         let result = app.handle.survey(deadline).await.map_err(|error| {
-            let unavailable = ApiError::new(ApiErrorKind::Unavailable, error.to_string());
+            let unavailable = ApiError::unavailable(error.to_string());
             match error {
                 SurveyError::Busy => unavailable.retry_after(1),
                 SurveyError::Stopped => unavailable,

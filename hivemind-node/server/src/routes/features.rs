@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, Feature, FeatureResult, Features};
+use hivemind_api::model::{ActionOutcome, Feature, FeatureResult, Features};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -125,10 +125,9 @@ fn unknown_feature(view: &View, feature: &FeatureName) -> Option<ApiError> {
         None if known.is_empty() => "no member supports any optional feature".to_owned(),
         None => format!("the features are {}", known.join(", ")),
     };
-    Some(ApiError::new(
-        ApiErrorKind::NotFound,
-        format!("there is no feature `{feature}`; {hint}"),
-    ))
+    Some(ApiError::not_found(format!(
+        "there is no feature `{feature}`; {hint}"
+    )))
 }
 
 fn members_without<'a>(
@@ -142,12 +141,7 @@ fn members_without<'a>(
 
 /// The feature that the path names.
 fn named_feature(request: &RequestContext) -> Result<FeatureName, ApiError> {
-    let invalid_name = |error| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("not a valid feature name: {error}"),
-        )
-    };
+    let invalid_name = |error| ApiError::not_found(format!("not a valid feature name: {error}"));
     let feature = FeatureName::new(request.path_parameter(0)).map_err(invalid_name)?;
     unknown_feature(request.view()?.as_ref(), &feature).map_or(Ok(feature), Err)
 }
@@ -223,8 +217,7 @@ async fn change(
                 .to_string(),
         ),
         Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::new(
-            ApiErrorKind::OutcomeUnknown,
+        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::outcome_unknown(
             "the outcome is unknown; list the features with `consistency=linearizable` before you try again",
         )),
     }

@@ -66,7 +66,7 @@ where
         .is_some_and(|own| own.is_subscriber());
     if !is_subscriber && !(kind.is_complete)(&view) {
         let detail = "this node does not know all hosts, and no other node has answered it; the cluster needs a running member with the role `observer`";
-        return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
+        return Err(ApiError::unavailable(detail).retry_after(1));
     }
     let resumed_from = last_event_id(request)?;
     let handle = request.app.handle.clone();

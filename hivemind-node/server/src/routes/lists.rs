@@ -1,6 +1,5 @@
 //! What the lists of several resources share: pages, and whether this node has all items.
 
-use hivemind_api::model::ApiErrorKind;
 use hivemind_core::machine::Queries;
 use hivemind_core::view::View;
 pub(super) use hivemind_services::catalog::has_all_configs;
@@ -26,14 +25,11 @@ pub(super) fn only_voters_know(view: &View, what: &str) -> ApiError {
         .keys()
         .filter_map(|voter| Some(view.cluster_state.member(*voter)?.name.as_str()));
     let voters: Vec<&str> = voters.collect();
-    ApiError::new(
-        ApiErrorKind::Conflict,
-        format!(
-            "only voters know {what}; pass a credential with the `admin` permission, or run the \
+    ApiError::conflict(format!(
+        "only voters know {what}; pass a credential with the `admin` permission, or run the \
              command on one of them: {}",
-            voters.join(", ")
-        ),
-    )
+        voters.join(", ")
+    ))
 }
 
 /// One page of `items`, which are sorted by key: those after `after`, and the key of the last one

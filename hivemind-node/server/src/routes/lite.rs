@@ -41,12 +41,11 @@ async fn nodes(
         ));
     }
     let lite = request.app.lite.as_ref().and_then(std::sync::Weak::upgrade);
-    let lite =
-        lite.ok_or_else(|| ApiError::new(ApiErrorKind::Unavailable, "hivemind-lite is stopping"))?;
+    let lite = lite.ok_or_else(|| ApiError::unavailable("hivemind-lite is stopping"))?;
     if let Some((node, action)) = change {
         lite.change(node, action)
             .await
-            .map_err(|reason| ApiError::new(ApiErrorKind::Conflict, reason))?;
+            .map_err(ApiError::conflict)?;
     }
     Ok(response::json(&lite.nodes()))
 }

@@ -1,9 +1,7 @@
 //! Handles actions on members: leave, evict, drain, resume, add voter, remove voter.
 
 use axum::response::Response;
-use hivemind_api::model::{
-    Action, ActionBody, ActionOutcome, ActionResult, ApiErrorKind, DrainMemberBody,
-};
+use hivemind_api::model::{Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Label;
@@ -174,19 +172,16 @@ async fn check_preconditions(
         .filter(|expected| **expected != member.node.to_string())
     {
         let expected: String = expected.chars().take(32).collect();
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!(
-                "`{name}` has the id {}, not {expected}; nothing was changed",
-                member.node
-            ),
-        ));
+        return Err(ApiError::conflict(format!(
+            "`{name}` has the id {}, not {expected}; nothing was changed",
+            member.node
+        )));
     }
     if action == Action::AddVoter && member.is_behind_nat() {
         let detail = format!(
             "`{name}` is behind NAT, so the other voters cannot connect to it, and it cannot vote; choose another host"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     if action == Action::Leave {
         require_empty_queue(request, view, member).await?;
@@ -194,7 +189,7 @@ async fn check_preconditions(
     if matches!(action, Action::Leave | Action::Evict) {
         keep_last_working_replica(&request.app.handle, view, member.node)
             .await
-            .map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
+            .map_err(|error| ApiError::conflict(error.to_string()))?;
     }
     Ok(())
 }
@@ -213,7 +208,7 @@ fn unknown_outcome(view: &View, action: Action, member: &MemberInfo) -> ApiError
     {
         detail += ". A voter of a region or state machine stays until it is replaced, or until `hivemind problems` lists it as failed";
     }
-    ApiError::new(ApiErrorKind::OutcomeUnknown, detail)
+    ApiError::outcome_unknown(detail)
 }
 
 /// The reason for which an operator drains a host or service.
@@ -266,9 +261,7 @@ fn check(view: &View, action: Action, member: &MemberInfo) -> Result<(), Refusal
     let node = member.node;
     match action {
         Action::AddVoter if !member.voter_eligible => Err(Refusal::NotEligible { node }),
-        Action::RemoveVoter
-            if view.cluster_state.voting_status(member.node) == VotingStatus::None =>
-        {
+        Action::RemoveVoter if view.cluster_state.voting_status(node) == VotingStatus::None => {
             Err(Refusal::NotVoting { node })
         }
         Action::Leave | Action::Evict | Action::RemoveVoter if is_last_voter(view, member) => {
@@ -316,12 +309,9 @@ async fn wait_until_in_effect(
                 }
             };
             let name = &member.name;
-            Err(ApiError::new(
-                ApiErrorKind::OutcomeUnknown,
-                format!(
-                    "the change is committed but not in effect yet: {detail}; check `{name}` in the list of voters"
-                ),
-            ))
+            Err(ApiError::outcome_unknown(format!(
+                "the change is committed but not in effect yet: {detail}; check `{name}` in the list of voters"
+            )))
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Returns the history of a member or former member.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, MemberHistory, MemberProblem};
+use hivemind_api::model::{MemberHistory, MemberProblem};
 use hivemind_core::ids::NodeName;
 use hivemind_services::catalog::member_json;
 
@@ -44,7 +44,7 @@ async fn member_history(request: &RequestContext) -> Result<Response, ApiError> 
             "this node does not know all members, so ask a voter"
         };
         let detail = format!("`{shown}` is unknown here; {hint}");
-        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+        return Err(ApiError::not_found(detail));
     }
     let machine = request.app.handle.status().machine;
     let history = history.unwrap_or_default();

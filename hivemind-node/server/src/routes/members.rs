@@ -1,9 +1,7 @@
 //! Returns members and neighborhoods, and streams the changes of members.
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ApiErrorKind, FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods,
-};
+use hivemind_api::model::{FailedHost, FailedHosts, Member, Members, Neighborhood, Neighborhoods};
 use hivemind_core::ids::NodeName;
 
 use hivemind_core::view::View;
@@ -127,7 +125,7 @@ pub(super) fn unknown_member(view: &View, name: &NodeName) -> ApiError {
              voter, or pass a credential with the `admin` permission"
         )
     };
-    ApiError::new(ApiErrorKind::NotFound, detail)
+    ApiError::not_found(detail)
 }
 
 async fn neighborhoods(request: &RequestContext) -> Result<Response, ApiError> {

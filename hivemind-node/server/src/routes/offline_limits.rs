@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, ChangedTimeAway, TimeAway, TimeAwayList};
+use hivemind_api::model::{ActionOutcome, ChangedTimeAway, TimeAway, TimeAwayList};
 
 use hivemind_core::wire::control_operation::ControlOperation;
 
-use super::changes::{commit, parse_site, view_for_dry_run};
+use super::changes::{MAY_BE_RETRIED, commit, parse_site, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
@@ -48,7 +48,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let state = &view.cluster_state;
     state
         .check_time_away(&site, time)
-        .map_err(|reason| ApiError::new(ApiErrorKind::Conflict, reason))?;
+        .map_err(ApiError::conflict)?;
     let changed = state.time_away(site.as_str()).unwrap_or_default() != time;
     let hosts = state
         .hosts()
@@ -68,7 +68,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let position = commit(
         request,
         ControlOperation::SetTimeAway { site, time },
-        "the outcome is unknown; the same request again does no harm",
+        MAY_BE_RETRIED,
     )
     .await?;
     request.app.handle.wait_until_visible(position).await;

@@ -44,8 +44,7 @@ async fn ask_daemon<T: serde::Serialize>(
     create: impl FnOnce(SettingsReply<T>) -> SettingsRequest,
 ) -> Result<Response, ApiError> {
     let no_daemon = || {
-        ApiError::new(
-            NotFound,
+        ApiError::not_found(
             "this node has no settings files: it is a part of another program, such as hivemind-lite",
         )
     };
@@ -63,9 +62,8 @@ async fn ask_daemon<T: serde::Serialize>(
             Some(view) => response::with_view_headers(&request.app, &view, response::json(&answer)),
             None => response::json(&answer),
         }),
-        Ok(Some(Err(invalid))) => Err(ApiError::new(Conflict, invalid)),
-        Ok(None) | Err(_) => Err(ApiError::new(
-            Unavailable,
+        Ok(Some(Err(invalid))) => Err(ApiError::conflict(invalid)),
+        Ok(None) | Err(_) => Err(ApiError::unavailable(
             "the daemon is stopping, or cannot read its settings in time",
         )),
     }

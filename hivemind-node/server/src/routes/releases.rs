@@ -1,7 +1,7 @@
 //! Lists the releases of a service.
 
 use axum::response::Response;
-use hivemind_api::model::{self, ApiErrorKind};
+use hivemind_api::model;
 use hivemind_client::internal::requests;
 use hivemind_core::regions::{Release, ReleaseResult};
 use hivemind_core::wire::feature::V0_2_0;
@@ -30,7 +30,7 @@ async fn list(request: &RequestContext) -> Result<Response, ApiError> {
         let detail = format!(
             "the list of releases needs the feature {V0_2_0}; see `hivemind features list`"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     let service = names::label(request.path_parameter(0));
     let query = requests::Releases { service };

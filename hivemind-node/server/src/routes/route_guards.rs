@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, ProxyGuard, ReleaseRouteBody, ReleaseRouteResult,
-};
+use hivemind_api::model::{ActionOutcome, ProxyGuard, ReleaseRouteBody, ReleaseRouteResult};
 use hivemind_core::host_list;
 use hivemind_core::ids::NodeName;
 use hivemind_core::view::View;
@@ -62,7 +60,7 @@ pub(super) async fn keep_last_publisher(
          host of the name, or remove it from {host}. To accept the 503, pass --allow-outage (over HTTP, `allow_outage`)",
         host_list(routes.iter().map(String::as_str))
     );
-    Err(ApiError::new(ApiErrorKind::Conflict, detail))
+    Err(ApiError::conflict(detail))
 }
 
 async fn release(request: &RequestContext) -> Result<Response, ApiError> {
@@ -78,7 +76,7 @@ async fn release(request: &RequestContext) -> Result<Response, ApiError> {
             "no proxy that responds keeps `{route:.300}` closed; `hivemind problems` has the exact command. To open a path that a \
              host still publishes, remove its `include`"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     };
     let outcome = if request.options.dry_run {
         ActionOutcome::DryRun
@@ -93,7 +91,7 @@ async fn release(request: &RequestContext) -> Result<Response, ApiError> {
                 let detail = format!(
                     "{pending} may still keep `{route}` closed; see `hivemind routes`, and try again"
                 );
-                return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
+                return Err(ApiError::outcome_unknown(detail));
             }
             for proxy in pending.into_keys().flat_map(NodeName::new) {
                 release_guard(node, &proxy, route.clone()).await;

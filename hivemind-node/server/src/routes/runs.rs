@@ -171,10 +171,7 @@ async fn targets(request: &RequestContext, query: &TargetsQuery) -> Result<Respo
     let client = run_client(request);
     let after = query.after.as_deref().map(NodeName::new).transpose();
     let after = after.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("`after` is not the name of a host: {error}"),
-        )
+        ApiError::not_found(format!("`after` is not the name of a host: {error}"))
     })?;
     let hosts = in_time(request, client.hosts(after)).await?;
     let hosts = hosts.into_iter().map(|host| host_json(request, host));
@@ -297,12 +294,8 @@ async fn output(request: &RequestContext, query: &OutputQuery) -> Result<Respons
     let view = request.view()?;
     let client = run_client(request);
     let host = NodeName::new(request.path_parameter(1));
-    let host = host.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("not a valid name of a host: {error}"),
-        )
-    })?;
+    let host =
+        host.map_err(|error| ApiError::not_found(format!("not a valid name of a host: {error}")))?;
     let chunk = in_time(
         request,
         client.output(run_id(request)?, host, query.known_bytes),
@@ -382,12 +375,7 @@ fn upload_id(request: &RequestContext) -> Result<u128, ApiError> {
     let id = u128::from_str_radix(text, 16)
         .ok()
         .filter(|id| format!("{id:032x}") == text);
-    id.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            "the id of an upload has 32 characters of 0-9 and a-f",
-        )
-    })
+    id.ok_or_else(|| ApiError::not_found("the id of an upload has 32 characters of 0-9 and a-f"))
 }
 
 /// It has the variables and the input of the command.
@@ -488,7 +476,7 @@ fn run_id(request: &RequestContext) -> Result<RunId, ApiError> {
     request
         .path_parameter(0)
         .parse()
-        .map_err(|error| ApiError::new(ApiErrorKind::NotFound, format!("{error}")))
+        .map_err(|error| ApiError::not_found(format!("{error}")))
 }
 
 async fn in_time<T>(
@@ -515,7 +503,7 @@ fn run_error(error: RunClientError) -> ApiError {
     let kind = match error {
         RunClientError::Region(ClientError::OutcomeUnknown) => {
             let detail = "the voters did not answer in time, so the request may have an effect or not; check with `hivemind runs`";
-            return ApiError::new(ApiErrorKind::OutcomeUnknown, detail);
+            return ApiError::outcome_unknown(detail);
         }
         RunClientError::Region(error) => return api_error(error),
         RunClientError::Question(QuestionError::Denied(_)) => ApiErrorKind::Forbidden,

@@ -1,11 +1,11 @@
 //! Shows and sets how long a host may be silent before each consequence.
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ApiErrorKind, ChangedTiming, ClusterTiming, TimingBody};
+use hivemind_api::model::{ActionOutcome, ChangedTiming, ClusterTiming, TimingBody};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::timing::Timing;
 
-use super::changes::{commit, view_for_dry_run};
+use super::changes::{MAY_BE_RETRIED, commit, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
@@ -32,7 +32,7 @@ async fn current(request: &RequestContext) -> Result<Timing, ApiError> {
         .handle
         .timing()
         .await
-        .map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))
+        .map_err(|error| ApiError::unavailable(error.to_string()))
 }
 
 async fn show(request: &RequestContext) -> Result<Response, ApiError> {
@@ -47,7 +47,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let timing = body.applied_to(current(request).await?);
     timing
         .check()
-        .map_err(|error| ApiError::new(ApiErrorKind::Conflict, error.to_string()))?;
+        .map_err(|error| ApiError::conflict(error.to_string()))?;
     if request.options.dry_run {
         return request.respond(
             &view,
@@ -61,7 +61,7 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     let position = commit(
         request,
         ControlOperation::SetTiming { timing },
-        "the outcome is unknown; the same request again does no harm",
+        MAY_BE_RETRIED,
     )
     .await?;
     request.app.handle.wait_until_visible(position).await;

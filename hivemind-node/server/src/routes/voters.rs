@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters,
+    ActionOutcome, LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters,
 };
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
@@ -148,12 +148,8 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
 }
 
 pub(super) fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {
-    let name = NodeName::new(name).map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("not a valid member name: {error}"),
-        )
-    })?;
+    let name = NodeName::new(name)
+        .map_err(|error| ApiError::not_found(format!("not a valid member name: {error}")))?;
     view.cluster_state
         .member_by_name(&name)
         .map(|member| member.node)

@@ -188,17 +188,13 @@ impl AppState {
         if !self.handle.is_running()
             && let Some(reason) = self.handle.status().stopped
         {
-            return Err(ApiError::new(
-                ApiErrorKind::Unavailable,
-                format!("the node has stopped: {reason}"),
-            ));
+            return Err(ApiError::unavailable(format!(
+                "the node has stopped: {reason}"
+            )));
         }
         let not_joined = || {
-            ApiError::new(
-                ApiErrorKind::Unavailable,
-                "the node is not a member yet; /readyz reports when it is",
-            )
-            .retry_after(1)
+            ApiError::unavailable("the node is not a member yet; /readyz reports when it is")
+                .retry_after(1)
         };
         self.handle.view().ok_or_else(not_joined)
     }

@@ -7,7 +7,7 @@ use hivemind_client::internal::{
     Condition, EntryQuery, Failure, FencedTransaction, KeyClient, NodeSide as _, Outcome,
     Requests as _, Step, Transaction, Value, Waiter, Wanted, has_wait_queues, requests,
 };
-use hivemind_client::{ClientError, Consistency, Revision, SessionId, Subject, SubjectFilter};
+use hivemind_client::{Consistency, Revision, SessionId, Subject, SubjectFilter};
 use tokio::time::sleep;
 
 use super::{RegionAccess, Waiting, bad_path};
@@ -108,10 +108,7 @@ async fn foreseen_refusal(
         },
     };
     match region
-        .in_time(
-            keys.read(probe, Consistency::Latest),
-            ClientError::Unavailable,
-        )
+        .read_in_time(keys.read(probe, Consistency::Latest))
         .await
     {
         // The end of a delay depends on the time of the log, which only a write advances.
@@ -129,10 +126,7 @@ async fn run(
     attempt: &FencedTransaction,
 ) -> Result<Outcome, ApiError> {
     region
-        .in_time(
-            attempt.run(keys, region.consistency()),
-            ClientError::OutcomeUnknown,
-        )
+        .write_in_time(attempt.run(keys, region.consistency()))
         .await
 }
 
@@ -174,10 +168,7 @@ async fn until_free(
 ) -> Result<bool, ApiError> {
     let query = EntryQuery::new(transaction.table.clone(), key.to_owned(), false);
     let found = region
-        .in_time(
-            keys.entries(query, region.consistency()),
-            ClientError::Unavailable,
-        )
+        .read_in_time(keys.entries(query, region.consistency()))
         .await?;
     if found
         .entries

@@ -9,7 +9,7 @@ use hivemind_api::model::{
 };
 use hivemind_api::registry::TABLE;
 use hivemind_client::internal::{NodeSide as _, ReaderTurns, is_fetch_useful, requests};
-use hivemind_client::{ClientError, ConsumerReader, Refusal};
+use hivemind_client::{ConsumerReader, Refusal};
 use hivemind_core::regions::{
     ConsumerConfig, ConsumerStatus, Delivery, ReadStart, Record, Revision, Settlement, StreamName,
     SubjectFilter,
@@ -114,7 +114,7 @@ fn changeable_consumer(request: &RequestContext) -> Result<(StreamName, StreamNa
         let detail = format!(
             "the consumer {name} is reserved for a webhook; `hivemind hook list` shows these"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     Ok((stream, name))
 }
@@ -282,7 +282,7 @@ fn move_without_loss(
              confirm that, pass --yes, or `\"force\": true` over HTTP",
             consumer.name
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     // A move to the end would skip a record that has arrived since this check.
     Ok(Some(wanted).filter(|wanted| *wanted != ReadStart::Newest))
@@ -349,7 +349,7 @@ async fn retry(request: &RequestContext) -> Result<Response, ApiError> {
     let call = region
         .client
         .retry_failed(stream.as_str(), consumer.as_str(), &wanted);
-    let retried = region.in_time(call, ClientError::OutcomeUnknown).await?;
+    let retried = region.write_in_time(call).await?;
     request.respond(
         &view,
         &RetriedRecords::new(retried.iter().map(|revision| revision.0)),
@@ -390,10 +390,7 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
     let waiting = Waiting::start(request, async { true }).await?;
     if !must_fetch {
         must_fetch = region
-            .in_time(
-                is_fetch_useful(&reader, request.options.wait),
-                ClientError::Unavailable,
-            )
+            .read_in_time(is_fetch_useful(&reader, request.options.wait))
             .await?;
         // The client only waits, and the wait is over.
         if must_fetch && max == 0 && request.retry.is_none() {
@@ -417,9 +414,7 @@ async fn fetch(request: &RequestContext) -> Result<Response, ApiError> {
         if must_fetch {
             // Its own future: a timeout while records are on their way would delay them until the
             // consumer's timeout.
-            let delivered = region
-                .in_time(reader.fetch(max), ClientError::OutcomeUnknown)
-                .await?;
+            let delivered = region.write_in_time(reader.fetch(max)).await?;
             let has_gap = reader.take_gap();
             if max == 0 || !delivered.is_empty() || has_gap {
                 break (delivered, has_gap);

@@ -247,7 +247,7 @@ async fn keys_at(
         let detail = format!(
             "the table does not know its keys of revision {revision}; list them again without `revision`"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     Ok(page)
 }
@@ -360,7 +360,7 @@ async fn refuse_log(request: &RequestContext, table: &StreamName) -> Result<(), 
         let detail = format!(
             "{table} is a log, not a table; write to it with `hivemind stream append`, or POST /api/v1/streams/{table}/records"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     known().retain(|_, seen| is_recent(seen));
     known().insert((region.clone(), table.clone()), Instant::now());
@@ -388,7 +388,7 @@ async fn key(request: &RequestContext, query: &TableQuery) -> Result<Response, A
 }
 
 fn not_found(key: &Subject) -> ApiError {
-    ApiError::new(ApiErrorKind::NotFound, format!("there is no key {key}"))
+    ApiError::not_found(format!("there is no key {key}"))
 }
 
 /// The value, or the whole record if the client names JSON and prefers nothing else.

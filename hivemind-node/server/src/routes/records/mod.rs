@@ -28,6 +28,7 @@ use hivemind_client::internal::{
     Requests as _, Waiter, WatchCursor, idempotency_key, requests,
 };
 use hivemind_client::{ClientError, Consistency, Records, Refusal, RegionClient, Written};
+use hivemind_core::duration_text::milliseconds;
 use hivemind_core::regions::{
     NewRecord, ReadStart, Record, Revision, StreamName, StreamStatus, Subject, SubjectFilter,
 };
@@ -130,7 +131,7 @@ impl<'a> RegionAccess<'a> {
         let read =
             keys.left_out_of_page(selection, self.needed_revision(through), self.consistency());
         let read = self.unless_offline(self.consistency(), Box::pin(read));
-        let left_out = self.in_time(read, ClientError::Unavailable).await?;
+        let left_out = self.read_in_time(read).await?;
         Ok(model::LeftOut::of(left_out))
     }
 
@@ -144,7 +145,7 @@ impl<'a> RegionAccess<'a> {
         let keys = self.key_client();
         let check = keys.check_list(selection, self.needed_revision(through));
         let check = self.unless_offline(self.consistency(), Box::pin(check));
-        self.in_time(check, ClientError::Unavailable).await
+        self.read_in_time(check).await
     }
 
     /// Ends a read with a quorum early if this host is offline, and the client then takes older
@@ -197,6 +198,22 @@ impl<'a> RegionAccess<'a> {
             .map_err(api_error)
     }
 
+    /// Waits for a read. After the timeout, the region counts as unavailable.
+    pub(super) fn read_in_time<T>(
+        &self,
+        read: impl Future<Output = Result<T, ClientError>>,
+    ) -> impl Future<Output = Result<T, ApiError>> {
+        self.in_time(read, ClientError::Unavailable)
+    }
+
+    /// Waits for a write. After the timeout, its outcome is unknown.
+    pub(super) fn write_in_time<T>(
+        &self,
+        write: impl Future<Output = Result<T, ClientError>>,
+    ) -> impl Future<Output = Result<T, ApiError>> {
+        self.in_time(write, ClientError::OutcomeUnknown)
+    }
+
     /// Reads a page in its turn.
     async fn page(&self, query: &Query, consistency: Consistency) -> Result<Records, ApiError> {
         let read = Box::pin(
@@ -222,8 +239,7 @@ impl<'a> RegionAccess<'a> {
 
     /// Joins a wait queue without waiting. Returns whether the turn has come already.
     pub(super) async fn join_wait_queue(&self, waiter: &mut Waiter) -> Result<bool, ApiError> {
-        self.in_time(waiter.ask(false), ClientError::Unavailable)
-            .await
+        self.read_in_time(waiter.ask(false)).await
     }
 
     /// Changes the region.
@@ -231,8 +247,7 @@ impl<'a> RegionAccess<'a> {
         &self,
         request: R,
     ) -> Result<R::Reply, ApiError> {
-        self.in_time(self.client.propose(request), ClientError::OutcomeUnknown)
-            .await
+        self.write_in_time(self.client.propose(request)).await
     }
 
     /// Asks the region, with the consistency that the client wants.
@@ -240,11 +255,8 @@ impl<'a> RegionAccess<'a> {
         &self,
         request: R,
     ) -> Result<R::Reply, ApiError> {
-        self.in_time(
-            self.client.read(request, self.consistency()),
-            ClientError::Unavailable,
-        )
-        .await
+        self.read_in_time(self.client.read(request, self.consistency()))
+            .await
     }
 
     /// The position of a reader that starts here.
@@ -255,11 +267,8 @@ impl<'a> RegionAccess<'a> {
                 Timestamp(start.time_ms(self.request.app.handle.wall_time()))
             }
         };
-        self.in_time(
-            self.client.position_at(stream, time, self.consistency()),
-            ClientError::Unavailable,
-        )
-        .await
+        self.read_in_time(self.client.position_at(stream, time, self.consistency()))
+            .await
     }
 
     /// Refuses a client that may not write to a stream. The region checks that before it looks for
@@ -313,12 +322,7 @@ impl<'a> RegionAccess<'a> {
         let age = handle
             .time_since_leader_contact()
             .unwrap_or_else(|| handle.uptime());
-        Timestamp(
-            handle
-                .wall_time()
-                .0
-                .saturating_sub(u64::try_from(age.as_millis()).unwrap_or(u64::MAX)),
-        )
+        Timestamp(handle.wall_time().0.saturating_sub(milliseconds(age)))
     }
 
     /// Lets the response say if the records are old.
@@ -378,11 +382,11 @@ impl<'a> RegionAccess<'a> {
         if let ReadStart::After(position) = from
             && first.through == position
             && !self
-                .in_time(
-                    self.client
-                        .has_reached(&selection.stream, &selection.filter, position),
-                    ClientError::Unavailable,
-                )
+                .read_in_time(self.client.has_reached(
+                    &selection.stream,
+                    &selection.filter,
+                    position,
+                ))
                 .await?
         {
             return Ok(Records {
@@ -590,7 +594,7 @@ pub(super) fn api_error(error: ClientError) -> ApiError {
 
 /// The error for an invalid name or subject in the path.
 pub(super) fn bad_path(error: impl std::fmt::Display) -> ApiError {
-    ApiError::new(ApiErrorKind::BadRequest, error.to_string())
+    ApiError::bad_request(error.to_string())
 }
 
 /// The header `ETag` of a record.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, PurgedKey};
+use hivemind_api::model::PurgedKey;
 use hivemind_client::internal::{NodeSide as _, requests};
 use hivemind_core::regions::Subject;
 use hivemind_core::view::View;
@@ -71,13 +71,10 @@ async fn add_copies(
     purged: &mut PurgedKey,
 ) -> Result<(), ApiError> {
     let (hosts, silent) = all_copies(request, view).await.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::OutcomeUnknown,
-            format!(
-                "the key is purged, but the set-aside copies are unknown: {}",
-                error.detail
-            ),
-        )
+        ApiError::outcome_unknown(format!(
+            "the key is purged, but the set-aside copies are unknown: {}",
+            error.detail
+        ))
     })?;
     let region = request.options.region.as_str();
     let copies = hosts.iter().flat_map(|host| {

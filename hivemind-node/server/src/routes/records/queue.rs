@@ -5,11 +5,10 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ApiErrorKind, DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch,
-    RetryEventsBody,
+    DropEventsBody, EventCount, HostQueue, HostQueues, OwnQueue, RecordBatch, RetryEventsBody,
 };
+use hivemind_client::Consistency;
 use hivemind_client::internal::{QueueReport, Requests as _, idempotency_key, requests};
-use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{NewRecord, StreamName, Subject};
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{CredentialId, Right};
@@ -123,7 +122,7 @@ pub(crate) async fn require_empty_queue(
              changed. Wait for its link. To give them up, run on a voter: hivemind member delete \
              {name}"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     let client = node.region(RegionName::GLOBAL);
     let count = if member.node == view.node {
@@ -149,7 +148,7 @@ pub(crate) async fn require_empty_queue(
          `hivemind queue show` has none: wait for their delivery, and retry or drop the refused ones. To give them up, run on a \
          voter: hivemind member delete {name}"
     );
-    Err(ApiError::new(ApiErrorKind::Conflict, detail))
+    Err(ApiError::conflict(detail))
 }
 
 route_query! {
@@ -169,17 +168,11 @@ async fn queues(request: &RequestContext, query: &QueuesQuery) -> Result<Respons
     };
     let region = RegionAccess::new(request);
     let reports = region
-        .in_time(
-            client.read(requests::Queues {}, consistency),
-            ClientError::Unavailable,
-        )
+        .read_in_time(client.read(requests::Queues {}, consistency))
         .await?;
     let credentials = if !reports.is_empty() && request.right(&view) == Some(Right::Admin) {
         region
-            .in_time(
-                client.read(requests::QueueCredentials {}, consistency),
-                ClientError::Unavailable,
-            )
+            .read_in_time(client.read(requests::QueueCredentials {}, consistency))
             .await?
     } else {
         BTreeMap::new()
@@ -268,7 +261,7 @@ async fn queue(request: &RequestContext, events: Vec<NewRecord>) -> Result<Respo
     let client = RegionAccess::new(request).client;
     let count = events.len() as u64;
     let queued = match idempotency_key(&request.headers)
-        .map_err(|error| ApiError::new(ApiErrorKind::BadRequest, error.to_string()))?
+        .map_err(|error| ApiError::bad_request(error.to_string()))?
     {
         Some(key) => client.queue_once(&stream, events, key).await,
         None => client.queue(&stream, events).await,
@@ -310,8 +303,7 @@ async fn dispose(
         .await
         .map_err(api_error)?;
     if count == 0 && selection.id.is_some() {
-        return Err(ApiError::new(
-            ApiErrorKind::NotFound,
+        return Err(ApiError::not_found(
             "no such event is set aside on this host; `hivemind queue show` lists them",
         ));
     }

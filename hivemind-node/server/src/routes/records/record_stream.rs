@@ -36,12 +36,9 @@ fn last_event_id(request: &RequestContext) -> Result<Option<Revision>, ApiError>
         return Ok(None);
     };
     let revision = value.to_str().ok().and_then(parse_revision);
-    revision.map(Some).ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::BadRequest,
-            "the header `Last-Event-ID` is not a revision",
-        )
-    })
+    revision
+        .map(Some)
+        .ok_or_else(|| ApiError::bad_request("the header `Last-Event-ID` is not a revision"))
 }
 
 /// Streams all keys of a table, and then their changes.

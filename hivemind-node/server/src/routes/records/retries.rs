@@ -138,7 +138,7 @@ pub(crate) fn identify(
     body: &[u8],
 ) -> Result<Option<Arc<Retry>>, ApiError> {
     let invalid = |error: hivemind_client::internal::IdempotencyKeyError| {
-        ApiError::new(ApiErrorKind::BadRequest, error.to_string())
+        ApiError::bad_request(error.to_string())
     };
     if idempotency_key(&head.headers).map_err(invalid)?.is_none() {
         return Ok(None);

@@ -3,7 +3,7 @@
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hivemind_api::model::{ApiErrorKind, GiveUpBody, Losses, SalvageBody, Salvaged, StreamLoss};
+use hivemind_api::model::{GiveUpBody, Losses, SalvageBody, Salvaged, StreamLoss};
 use hivemind_client::StreamName;
 use hivemind_client::internal::{requests, stream_for_salvage};
 use hivemind_core::wire::access::Right;
@@ -57,10 +57,6 @@ pub(crate) const ROUTES: &[Route] = &[
     .handled_by(|request| Box::pin(give_up(request))),
 ];
 
-fn region_of(request: &RequestContext) -> RegionAccess<'_> {
-    RegionAccess::new(request)
-}
-
 fn stream_name(request: &RequestContext) -> Result<StreamName, ApiError> {
     stream_for_salvage(request.path_parameter(0)).map_err(bad_path)
 }
@@ -74,7 +70,7 @@ async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let losses = Losses {
         cluster_id: view.cluster_state.cluster().to_string(),
-        streams: lost_streams(&region_of(request)).await?,
+        streams: lost_streams(&RegionAccess::new(request)).await?,
     };
     request.respond(&view, &losses)
 }
@@ -93,7 +89,7 @@ async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
         stream: stream_name(request)?,
         entries,
     };
-    let restored = region_of(request).propose(command).await?;
+    let restored = RegionAccess::new(request).propose(command).await?;
     request.respond(
         &view,
         &Salvaged {
@@ -106,7 +102,7 @@ async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let stream = stream_name(request)?;
     let body: GiveUpBody = request.body()?;
-    let region = region_of(request);
+    let region = RegionAccess::new(request);
     let is_named =
         |loss: &StreamLoss| loss.stream == stream.as_str() && loss.revisions == body.revisions;
     let Some(loss) = lost_streams(&region).await?.into_iter().find(is_named) else {
@@ -114,7 +110,7 @@ async fn give_up(request: &RequestContext) -> Result<Response, ApiError> {
         let detail = format!(
             "these are not the lost revisions of {stream}; `hivemind region salvage {name}` lists the present ones"
         );
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     };
     region
         .propose(requests::GiveUpLost {

@@ -5,14 +5,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::LockName;
 use hivemind_api::model::{
-    ApiErrorKind, Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo,
-    SessionList, StepBody, TransactionBody,
+    Content, KeyAttributes, KeyEntries, KeyEntry, SessionBody, SessionInfo, SessionList, StepBody,
+    TransactionBody,
 };
 use hivemind_client::internal::{
     Condition, Entries, Entry, EntryQuery, FencedTransaction, KeyClient, NodeSide as _,
     RecordSelection, Session, Step, Value,
 };
-use hivemind_client::{ClientError, Revision, SessionId, StreamName, Subject, SubjectFilter};
+use hivemind_client::{Revision, SessionId, StreamName, Subject, SubjectFilter};
 
 use super::queries::{LifetimeQuery, TableQuery};
 use super::{RegionAccess, acquiring, api_error, record_json, retries};
@@ -100,10 +100,7 @@ async fn read(request: &RequestContext, query: EntryQuery) -> Result<Entries, Ap
     let region = RegionAccess::new(request);
     let keys = region.key_client();
     region
-        .in_time(
-            keys.entries(query, region.consistency()),
-            ClientError::Unavailable,
-        )
+        .read_in_time(keys.entries(query, region.consistency()))
         .await
 }
 
@@ -173,12 +170,9 @@ async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Respo
         deletes_keys: delete_keys,
         note: String::new(),
     };
-    let id = region
-        .in_time(keys.create_session(session), ClientError::OutcomeUnknown)
-        .await?;
+    let id = region.write_in_time(keys.create_session(session)).await?;
     let id = id.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
+        ApiError::not_found(
             "this node knows no such running host; see `hivemind members`, or ask that host",
         )
     })?;
@@ -194,8 +188,7 @@ async fn create(request: &RequestContext, query: &LifetimeQuery) -> Result<Respo
 }
 
 fn ended() -> ApiError {
-    ApiError::new(
-        ApiErrorKind::NotFound,
+    ApiError::not_found(
         "this session does not exist, or has ended; `hivemind session list` shows all",
     )
 }
@@ -219,7 +212,7 @@ async fn renew(request: &RequestContext) -> Result<Response, ApiError> {
     let keys = region.key_client();
     let (id, session) = find(request).await?;
     region
-        .in_time(keys.renew_session(id), ClientError::OutcomeUnknown)
+        .write_in_time(keys.renew_session(id))
         .await?
         .then(|| json(request, &session))
         .ok_or_else(ended)
@@ -231,9 +224,7 @@ async fn end(request: &RequestContext) -> Result<Response, ApiError> {
     let (id, session) = find(request).await?;
     let mut response = json(request, &session);
     retries::answer_ahead(request, &mut response).await;
-    region
-        .in_time(keys.end_session(id), ClientError::OutcomeUnknown)
-        .await?;
+    region.write_in_time(keys.end_session(id)).await?;
     Ok(response)
 }
 
@@ -378,13 +369,10 @@ async fn transact(request: &RequestContext, query: &TableQuery) -> Result<Respon
     for (index, step) in steps.into_iter().enumerate() {
         // Clients retry a transaction after a conflict, so an invalid step must not look like one.
         if let Err(reason) = add_step(&mut transaction, step) {
-            return Err(ApiError::new(
-                ApiErrorKind::BadRequest,
-                format!(
-                    "step {} is invalid, so nothing was changed: {reason}",
-                    index + 1
-                ),
-            ));
+            return Err(ApiError::bad_request(format!(
+                "step {} is invalid, so nothing was changed: {reason}",
+                index + 1
+            )));
         }
     }
     let outcome = acquiring::transact(&region, &keys, &transaction).await?;

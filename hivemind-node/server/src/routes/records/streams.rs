@@ -4,7 +4,7 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hivemind_api::model::{
-    self, ApiErrorKind, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
+    self, KeptVersions, RecordBatch, RecordPage, Stream, StreamBody, Streams, Written,
 };
 use hivemind_client::Refusal;
 use hivemind_client::internal::requests;
@@ -187,14 +187,12 @@ async fn put_stream(request: &RequestContext) -> Result<Response, ApiError> {
     } = request.body()?;
     let name = stream_name(request)?;
     if name.as_str() == hivemind_api::registry::TABLE && !table {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "`registry` is a table, which the first entry of the registry creates; choose another name",
         ));
     }
     if name.as_str() == hivemind_core::regions::EVENTS && table {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "`events` is a log, which the first event of a host creates; choose another name",
         ));
     }
@@ -262,10 +260,9 @@ async fn keep_default_versions(
 async fn delete_stream(request: &RequestContext) -> Result<Response, ApiError> {
     let name = stream_name(request)?;
     if name.as_str() == DEFAULT_TABLE {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!("the table {name} always exists; delete its keys instead"),
-        ));
+        return Err(ApiError::conflict(format!(
+            "the table {name} always exists; delete its keys instead"
+        )));
     }
     let mut response = stream(request).await?;
     retries::answer_ahead(request, &mut response).await;
@@ -467,7 +464,7 @@ async fn write(request: &RequestContext, records: Vec<NewRecord>) -> Result<Resp
     // Deletions of keys that do not exist write nothing.
     let nothing = || ApiError {
         revision: Some(0),
-        ..ApiError::new(ApiErrorKind::NotFound, "none of these keys exists")
+        ..ApiError::not_found("none of these keys exists")
     };
     let revision = written.last().ok_or_else(nothing)?;
     let mut response = request.respond(

@@ -5,8 +5,8 @@
 //! begin without that check.
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_client::Consistency;
 use hivemind_client::internal::Waiter;
-use hivemind_client::{ClientError, Consistency};
 use hivemind_core::regions::{ReadStart, Revision, StreamName, Subject, SubjectFilter};
 use tokio::time::Instant;
 
@@ -52,10 +52,7 @@ impl Waiting {
         let known = region.request.options.after_revision;
         let is_known = async {
             match region
-                .in_time(
-                    region.client.has_reached(stream, filter, known),
-                    ClientError::Unavailable,
-                )
+                .read_in_time(region.client.has_reached(stream, filter, known))
                 .await
             {
                 Ok(has_reached) => has_reached,

@@ -80,10 +80,9 @@ async fn note_backup(request: &RequestContext) -> Result<Response, ApiError> {
     let dry_run = request.options.dry_run;
     if !dry_run {
         let failed = |error| {
-            ApiError::new(
-                Unavailable,
-                format!("cannot write to the data directory: {error}; check the disk of the voter"),
-            )
+            ApiError::unavailable(format!(
+                "cannot write to the data directory: {error}; check the disk of the voter"
+            ))
         };
         request
             .app
@@ -112,8 +111,7 @@ pub(super) fn check_continuation(
     if saved_files.is_empty() || format >= Some(SNAPSHOT_VERSION) {
         return Ok(());
     }
-    Err(ApiError::new(
-        Conflict,
+    Err(ApiError::conflict(
         "this client is older than the node, so it cannot continue an interrupted backup; upgrade it, or delete the file that ends with .partial",
     ))
 }
@@ -150,8 +148,7 @@ async fn create_backup(request: &RequestContext) -> Result<Response, ApiError> {
     )
     .await;
     let late = |_| {
-        ApiError::new(
-            Unavailable,
+        ApiError::unavailable(
             "the voters have not prepared the backup in time; check their disks, and run it again",
         )
     };
@@ -202,7 +199,7 @@ fn add_failure_headers(response: &mut Response, backup: &BackupStream) {
 
 fn backup_error(view: &View, error: &StartBackupError) -> ApiError {
     let StartBackupError::Node(error) = error else {
-        return ApiError::new(Unavailable, error.to_string());
+        return ApiError::unavailable(error.to_string());
     };
     match error {
         NodeBackupError::Data(BackupError::NotAVoter) => {
@@ -211,9 +208,9 @@ fn backup_error(view: &View, error: &StartBackupError) -> ApiError {
         NodeBackupError::Read(ReadError::Unavailable) => {
             ApiError::new(ApiErrorKind::NoQuorum, error.to_string())
         }
-        NodeBackupError::Read(_) => ApiError::new(ApiErrorKind::Unavailable, error.to_string()),
+        NodeBackupError::Read(_) => ApiError::unavailable(error.to_string()),
         NodeBackupError::Data(_) | NodeBackupError::NoCaKey | NodeBackupError::NoSuchCopy => {
-            ApiError::new(ApiErrorKind::Conflict, error.to_string())
+            ApiError::conflict(error.to_string())
         }
     }
 }

@@ -26,7 +26,7 @@ use hivemind_services::region_copies::region_plans;
 use tokio::time::{Instant, timeout_at};
 
 use self::region_recovery::{all_copies, refuse_entry_panic};
-use super::changes::{commit, view_for_dry_run};
+use super::changes::{MAY_BE_RETRIED, commit, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::conversions::member_ref_of;
 use crate::operation::{Operation, Route};
@@ -108,7 +108,7 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
     let statement = match (planned, newest.filter(|(_, status)| status.is_voter)) {
         (Ok(statement), _) => statement,
         (Err(_), Some((voter, _))) => {
-            return Err(conflict(format!(
+            return Err(ApiError::conflict(format!(
                 "this host is not a voter. Run the command on {}, which has the newest data",
                 voter.name
             )));
@@ -117,7 +117,7 @@ async fn recovery_plan(request: &RequestContext) -> Result<Response, ApiError> {
             let voters: Vec<&str> = other_voters(&view)
                 .map(|voter| voter.name.as_str())
                 .collect();
-            return Err(conflict(format!(
+            return Err(ApiError::conflict(format!(
                 "this host is not a voter, and {} does not answer as one. Start one of them, or continue with a backup: see `hivemind restore --help`",
                 voters.join(", ")
             )));
@@ -166,10 +166,7 @@ async fn check_own_state(request: &RequestContext, view: &View) -> Result<(), Ap
         let help = format!(
             "if a member does not follow the last recovery, run on it: hivemind recover --follow {last}"
         );
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!("{error}; {help}"),
-        ));
+        return Err(ApiError::conflict(format!("{error}; {help}")));
     }
     if let Err(
         error @ (RecoveryError::HasMajority | RecoveryError::Outdated | RecoveryError::WrongKey),
@@ -184,7 +181,7 @@ async fn check_own_state(request: &RequestContext, view: &View) -> Result<(), Ap
         .await
         .map_err(|_| stopped())?
     {
-        return Err(conflict(format!(
+        return Err(ApiError::conflict(format!(
             "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
         )));
     }
@@ -210,7 +207,7 @@ async fn check_other_hosts(
     if (lacks_only_global || !has_global)
         && let Some(host) = host_with_newer_global(copies)
     {
-        return Err(conflict(format!(
+        return Err(ApiError::conflict(format!(
             "{host} has a newer replica of the region global, or hears its leader; run the \
              command there"
         )));
@@ -219,7 +216,7 @@ async fn check_other_hosts(
         .iter()
         .find(|(_, status)| status.has_leader && !lacks_only_global)
     {
-        return Err(conflict(format!(
+        return Err(ApiError::conflict(format!(
             "the cluster works: {} hears a leader. Check the network between this host and the other voters. If you have just stopped them, try \
              again in 15 s",
             member.name
@@ -234,7 +231,7 @@ async fn check_other_hosts(
     if let Some((voter, _)) = newest.filter(|(_, status)| {
         !lacks_only_global && (status.generation, status.progress) > (own.generation, own.progress)
     }) {
-        return Err(conflict(format!(
+        return Err(ApiError::conflict(format!(
             "{0} runs too, and knows newer changes: run the command there. To continue with this host although these would be lost, stop the \
              daemon of {0} first",
             voter.name
@@ -291,12 +288,8 @@ async fn running_members<'v>(
         .iter()
         .filter_map(|member| member.addresses.first().copied());
     let answers = ask_members(identity.roots(), addresses).await;
-    let answers = answers.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::Unavailable,
-            format!("cannot ask the other members: {error}"),
-        )
-    })?;
+    let answers = answers
+        .map_err(|error| ApiError::unavailable(format!("cannot ask the other members: {error}")))?;
     let of = |member: &MemberInfo| {
         answers
             .iter()
@@ -307,10 +300,6 @@ async fn running_members<'v>(
         .into_iter()
         .filter_map(|member| Some((member, of(member)?)))
         .collect())
-}
-
-fn conflict(message: String) -> ApiError {
-    ApiError::new(ApiErrorKind::Conflict, message)
 }
 
 async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
@@ -374,7 +363,7 @@ async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiE
     let position = commit(
         request,
         ControlOperation::AcknowledgeRecovery,
-        "the outcome is unknown; the same request again does no harm",
+        MAY_BE_RETRIED,
     )
     .await?;
     tracing::info!(%position, "acknowledged the last recovery over HTTP");
@@ -389,7 +378,6 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
         .and_then(|bytes| bytes.try_into().ok())
         .map(PublicKey);
     let key = key.ok_or_else(|| bad_body("`public_key` must have 64 hexadecimal digits"))?;
-
     if request.options.dry_run {
         let position = view_for_dry_run(request).await?.cluster_state.position();
         return key_result(request, ActionOutcome::DryRun, position);
@@ -415,12 +403,9 @@ fn key_result(
 }
 
 fn refused(error: RecoveryError) -> ApiError {
-    ApiError::new(
-        ApiErrorKind::Conflict,
-        format!("{error}; nothing was changed"),
-    )
+    ApiError::conflict(format!("{error}; nothing was changed"))
 }
 
 fn stopped() -> ApiError {
-    ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")
+    ApiError::unavailable("the node has stopped")
 }

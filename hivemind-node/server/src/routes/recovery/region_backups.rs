@@ -152,8 +152,7 @@ async fn restore(request: &RequestContext) -> Result<Response, ApiError> {
 fn created_name(request: &RequestContext) -> Result<RegionName, ApiError> {
     let name = region_name(request)?;
     if name.is_global() {
-        return Err(ApiError::new(
-            Conflict,
+        return Err(ApiError::conflict(
             "the region global is saved and restored only with the whole cluster; name no region",
         ));
     }

@@ -19,6 +19,7 @@ use hivemind_runtime::enroll::{ask_for_copies, likely_hosts_of_copies};
 use hivemind_services::region_copies::describe_copy;
 use tokio::time::timeout_at;
 
+use super::stopped;
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::query::parameter::{Parameter, Rule};
@@ -97,7 +98,7 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
     let Some(copy) = own.copies.iter().find(|copy| copy.id() == id) else {
         let detail =
             "this host has no such copy; `hivemind region copies` lists the copies and their hosts";
-        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+        return Err(ApiError::not_found(detail));
     };
     if !request
         .app
@@ -117,7 +118,7 @@ async fn delete_region_copy(request: &RequestContext) -> Result<Response, ApiErr
             }
             false => "its region uses this copy; only a copy that is set aside can be deleted",
         };
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     tracing::warn!(copy = copy.id(), "deleted a copy of a region over HTTP");
     request.respond(&view, &describe_copy(&own.host, copy))
@@ -147,12 +148,9 @@ async fn recover_region(request: &RequestContext) -> Result<Response, ApiError> 
     let planned = handle
         .plan_region_recovery(name.clone(), copy, others)
         .await;
-    let command = planned.map_err(|_| stopped())?.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::Conflict,
-            format!("{error}; nothing was changed"),
-        )
-    })?;
+    let command = planned
+        .map_err(|_| stopped())?
+        .map_err(|error| ApiError::conflict(format!("{error}; nothing was changed")))?;
     continue_region(request, name, command).await
 }
 
@@ -181,7 +179,7 @@ pub(crate) async fn continue_region(
         let detail = format!(
             "the region {name} has not started on this host yet; see `hivemind region show {name}` and `hivemind problems`"
         );
-        return Err(ApiError::new(ApiErrorKind::OutcomeUnknown, detail));
+        return Err(ApiError::outcome_unknown(detail));
     };
     request.respond(
         &view,
@@ -211,7 +209,7 @@ pub(crate) async fn refuse_entry_panic(
         .await
         .map_err(|_| stopped())?
     {
-        Some(problem) => Err(ApiError::new(ApiErrorKind::Conflict, problem)),
+        Some(problem) => Err(ApiError::conflict(problem)),
         None => Ok(()),
     }
 }
@@ -275,12 +273,8 @@ async fn copies_of<'a>(
         .flat_map(|member| member.addresses.iter().copied());
     let identity = request.app.handle.identity();
     let hosts = ask_for_copies(Ok(&identity), addresses, state).await;
-    let hosts = hosts.map_err(|error| {
-        ApiError::new(
-            ApiErrorKind::Unavailable,
-            format!("cannot ask the other members: {error}"),
-        )
-    })?;
+    let hosts = hosts
+        .map_err(|error| ApiError::unavailable(format!("cannot ask the other members: {error}")))?;
     let silent = members
         .into_iter()
         .filter(|member| hosts.iter().all(|host| host.host != member.name))
@@ -302,8 +296,4 @@ fn other_hosts<'a>(state: &'a ClusterState, own: &NodeName) -> Vec<&'a MemberInf
         .chain(on_own_ship)
         .filter(|member| member.name != *own)
         .collect()
-}
-
-fn stopped() -> ApiError {
-    ApiError::new(ApiErrorKind::Unavailable, "the node has stopped")
 }

@@ -30,13 +30,10 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     let view = &*survey.view;
     let group = find_group(request, &survey, body.region.as_deref())?;
     if let Some(ship) = survey.other_ship(group) {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
-            format!(
-                "{} is on the ship {ship}; run the command on one of its voters",
-                survey.title(group)
-            ),
-        ));
+        return Err(ApiError::conflict(format!(
+            "{} is on the ship {ship}; run the command on one of its voters",
+            survey.title(group)
+        )));
     }
 
     // A leader that cannot serve reads still compares, so that an operator can choose a replica.
@@ -64,12 +61,12 @@ async fn compare(request: &RequestContext) -> Result<Response, ApiError> {
     if let Some(obstacle) =
         trusted.and_then(|choice| obstacle_to_choice(choice, group, health, &comparison))
     {
-        return Err(ApiError::new(ApiErrorKind::Conflict, obstacle));
+        return Err(ApiError::conflict(obstacle));
     }
 
     if !request.options.dry_run {
         let requested = request.app.handle.request_comparison(group, trusted).await;
-        requested.map_err(|_| ApiError::new(ApiErrorKind::Unavailable, "the node has stopped"))?;
+        requested.map_err(|_| ApiError::unavailable("the node has stopped"))?;
         tracing::info!(
             region = body.region,
             trust = body.trust,
@@ -87,8 +84,7 @@ fn find_group(
     let Some(region) = region else {
         return Ok(GroupId::CONTROL);
     };
-    let name = RegionName::new(region)
-        .map_err(|error| ApiError::new(ApiErrorKind::NotFound, error.to_string()))?;
+    let name = RegionName::new(region).map_err(|error| ApiError::not_found(error.to_string()))?;
     survey.find(request, &name)
 }
 

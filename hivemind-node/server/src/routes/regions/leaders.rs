@@ -87,7 +87,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         moved
             .ok()
             .flatten()
-            .ok_or_else(|| ApiError::new(ApiErrorKind::OutcomeUnknown, unknown))?;
+            .ok_or_else(|| ApiError::outcome_unknown(unknown))?;
         tracing::info!(%region, leader = %target, "transferred leadership over HTTP");
         ActionOutcome::Committed
     };
@@ -112,10 +112,9 @@ fn choose_target(
 ) -> Result<NodeId, ApiError> {
     let state = &survey.view.cluster_state;
     let title = survey.title(group);
-    let conflict = |detail: String| ApiError::new(ApiErrorKind::Conflict, detail);
     let refused = |refusal: Refusal| refusal_error(request, &refusal);
     if let Some(ship) = survey.other_ship(group) {
-        return Err(conflict(format!(
+        return Err(ApiError::conflict(format!(
             "{title} is on the ship {ship}; run the command on one of its voters"
         )));
     }
@@ -143,7 +142,7 @@ fn choose_target(
     let target = match requested {
         Some(node) if node == leader => return Err(refused(Refusal::AlreadyLeader { node })),
         Some(node) if !hosts.contains(&node) => {
-            return Err(conflict(format!(
+            return Err(ApiError::conflict(format!(
                 "that host does not vote in {title}; `hivemind region show {region}` lists its voters"
             )));
         }
@@ -158,7 +157,7 @@ fn choose_target(
         }
     };
     match preferred.filter(|site| state.site_of(target) != Some(*site)) {
-        Some(site) => Err(conflict(format!(
+        Some(site) => Err(ApiError::conflict(format!(
             "{title} prefers the site {site}, so its leader would return there; first run `hivemind leader prefer --region {region} --any-site`"
         ))),
         None => Ok(target),

@@ -7,9 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ApiErrorKind, Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions,
-};
+use hivemind_api::model::{Region, RegionBody, RegionDetail, RegionHost, RegionSize, Regions};
 use hivemind_core::ids::{GroupId, NodeId};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Refusal;
@@ -151,7 +149,7 @@ async fn resize_region(request: &RequestContext) -> Result<Response, ApiError> {
     if name.is_global() {
         let detail =
             "the region global has the voters of the cluster; `hivemind voters list` shows them";
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     let view = propose(
         request,
@@ -172,8 +170,7 @@ async fn delete_region(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let deleted = match name.is_global() {
         true => {
-            return Err(ApiError::new(
-                ApiErrorKind::Conflict,
+            return Err(ApiError::conflict(
                 "the region global cannot be deleted; delete its streams",
             ));
         }
@@ -212,7 +209,7 @@ pub(super) async fn propose(
 
 pub(super) fn region_name(request: &RequestContext) -> Result<RegionName, ApiError> {
     RegionName::new(request.path_parameter(0))
-        .map_err(|error| ApiError::new(ApiErrorKind::NotFound, error.to_string()))
+        .map_err(|error| ApiError::not_found(error.to_string()))
 }
 
 pub(super) fn find<'a>(

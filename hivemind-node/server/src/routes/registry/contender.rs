@@ -245,6 +245,6 @@ impl Contender<'_> {
             "{leader} leads the service {service}; wait for a change with GET {path}?after=TOKEN&wait=1m{region}, or send the token to \
              renew your own lease"
         );
-        ApiError::new(ApiErrorKind::Conflict, detail)
+        ApiError::conflict(detail)
     }
 }

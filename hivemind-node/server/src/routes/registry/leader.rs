@@ -118,12 +118,8 @@ fn leases(request: &RequestContext) -> Result<RegistryAccess<'_>, ApiError> {
 async fn leader(request: &RequestContext) -> Result<Response, ApiError> {
     let service = lock_name(request)?;
     let lease = leases(request)?.record(&service.lease_key()).await?;
-    let lease = lease.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            format!("no host leads the service {service}"),
-        )
-    })?;
+    let lease =
+        lease.ok_or_else(|| ApiError::not_found(format!("no host leads the service {service}")))?;
     Ok(respond(&answer(&lease), lease.revision))
 }
 
@@ -244,7 +240,7 @@ async fn turn(request: &RequestContext, query: &TurnQuery) -> Result<Response, A
     request.view()?;
     if !has_wait_queues(&region.client) {
         let detail = "lines do not work from a ship to a region ashore; acquire the lease with the parameter `wait`";
-        return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+        return Err(ApiError::conflict(detail));
     }
     let mut waiter = match &query.waiter {
         Some(name) => Waiter::resume(

@@ -238,7 +238,7 @@ impl<'a> RegistryAccess<'a> {
                     MAX_LIST_BYTES >> 20,
                     filter.as_str().trim_end_matches(['*', '/'])
                 );
-                return Err(ApiError::new(ApiErrorKind::Conflict, detail));
+                return Err(ApiError::conflict(detail));
             }
             pages.advance(&page);
             list.through = pages.through().unwrap_or_default();
@@ -460,7 +460,7 @@ impl<'a> RegistryAccess<'a> {
         let detail = format!(
             "/{path} was registered on {owner}, and belongs to that machine; change it there, choose another name, or delete it first"
         );
-        Err(ApiError::new(ApiErrorKind::Conflict, detail))
+        Err(ApiError::conflict(detail))
     }
 
     /// The newest record of a key.
@@ -548,7 +548,7 @@ fn name(request: &RequestContext, position: usize) -> Result<EntryName, ApiError
 }
 
 fn not_found(path: impl std::fmt::Display) -> ApiError {
-    ApiError::new(ApiErrorKind::NotFound, format!("/{path} does not exist"))
+    ApiError::not_found(format!("/{path} does not exist"))
 }
 
 fn sent_entry(request: &RequestContext) -> Result<Entry, ApiError> {

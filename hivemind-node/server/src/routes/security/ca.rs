@@ -50,12 +50,8 @@ async fn ca_status(request: &RequestContext) -> Result<Response, ApiError> {
         .current()
         .map(ca_certificate)
         .or_else(|| identity.roots().first().cloned());
-    let current = current.ok_or_else(|| {
-        ApiError::new(
-            ApiErrorKind::Unavailable,
-            "this node does not know the CA yet",
-        )
-    })?;
+    let current =
+        current.ok_or_else(|| ApiError::unavailable("this node does not know the CA yet"))?;
     let next = cas.next().map(|next| ca_certificate(&next.certificate));
     let body = CaStatus {
         issued_own_certificate: is_issued_by(&identity, &current),
@@ -100,8 +96,7 @@ async fn hosts_without_current_ca(request: &RequestContext) -> Result<Vec<String
         .handle
         .query(|machine| machine.hosts_without_current_ca())
         .await;
-    let names =
-        names.map_err(|error| ApiError::new(ApiErrorKind::Unavailable, error.to_string()))?;
+    let names = names.map_err(|error| ApiError::unavailable(error.to_string()))?;
     Ok(names.iter().map(ToString::to_string).collect())
 }
 
@@ -197,8 +192,7 @@ async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError
 }
 
 fn outcome_unknown() -> ApiError {
-    ApiError::new(
-        ApiErrorKind::OutcomeUnknown,
+    ApiError::outcome_unknown(
         "the outcome is unknown; check which CAs are trusted before you try again",
     )
 }

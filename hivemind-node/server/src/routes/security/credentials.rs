@@ -26,8 +26,8 @@ use crate::peers::use_reports;
 use crate::query::parameter::{DRY_RUN, IF_NONE_MATCH, Parameter, Rule};
 use crate::request::context::{RequestContext, bad_body};
 use crate::routes::changes::{
-    commit, created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result,
-    unconfirmed_voters, view_for_dry_run,
+    MAY_BE_RETRIED, commit, created, created_or_dry_run, dry_run_result, parse_grants, revoke,
+    revoke_result, unconfirmed_voters, view_for_dry_run,
 };
 use crate::routes::refusal_error::refusal_error;
 use crate::state::credential_uses::Use;
@@ -195,8 +195,7 @@ async fn create_credential(request: &RequestContext) -> Result<Response, ApiErro
             .iter()
             .any(|known| known.credential.label == valid_label)
     {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "a credential with this label exists; change that one, or choose another label",
         ));
     }
@@ -296,8 +295,7 @@ fn credential_id(request: &RequestContext) -> Result<CredentialId, ApiError> {
     let is_valid = text.len() == 16 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     match u64::from_str_radix(text, 16) {
         Ok(id) if is_valid => Ok(CredentialId(id)),
-        _ => Err(ApiError::new(
-            ApiErrorKind::NotFound,
+        _ => Err(ApiError::not_found(
             "a credential id has 16 hexadecimal digits; get it from the list of credentials",
         )),
     }
@@ -391,12 +389,7 @@ async fn apply_change(
         };
         return request.respond(&view, &result);
     }
-    let position = commit(
-        request,
-        operation,
-        "the outcome is unknown; the same request again does no harm",
-    )
-    .await?;
+    let position = commit(request, operation, MAY_BE_RETRIED).await?;
     request.app.handle.wait_until_visible(position).await;
     let view = request.view_after_change()?;
     let unconfirmed = unconfirmed_voters(request, &view).await;

@@ -7,7 +7,7 @@ use hivemind_core::wire::control_operation::ControlOperation;
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
-use crate::routes::changes::{commit, unconfirmed_voters, view_for_dry_run};
+use crate::routes::changes::{MAY_BE_RETRIED, commit, unconfirmed_voters, view_for_dry_run};
 
 pub(crate) const ROUTES: &[Route] = &[
     Operation::read::<GrantsSetting>(
@@ -53,7 +53,7 @@ async fn switch_grants(request: &RequestContext) -> Result<Response, ApiError> {
     let position = commit(
         request,
         ControlOperation::SwitchGrants { are_on: enabled },
-        "the outcome is unknown; the same request again does no harm",
+        MAY_BE_RETRIED,
     )
     .await?;
     tracing::info!(enabled, %position, "switched grants on or off over HTTP");

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
+    ActionOutcome, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
 };
 use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
@@ -135,8 +135,7 @@ async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
     } = request.body()?;
     let site = parse_site(site.as_deref())?;
     if forget_after_s.is_some() && !ephemeral {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "only ephemeral hosts are forgotten; set `ephemeral`, or omit `forget_after_s`",
         ));
     }
@@ -245,10 +244,7 @@ pub(crate) fn reject_duplicate_roles(roles: &[String]) -> Result<(), ApiError> {
 async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
     let text = request.path_parameter(0).to_owned();
     let invalid_id = || {
-        ApiError::new(
-            ApiErrorKind::NotFound,
-            "a token id has 64 hexadecimal digits; get it from the list of tokens",
-        )
+        ApiError::not_found("a token id has 64 hexadecimal digits; get it from the list of tokens")
     };
     let id = data_encoding::HEXLOWER
         .decode(text.as_bytes())

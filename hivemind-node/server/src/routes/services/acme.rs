@@ -110,7 +110,7 @@ impl From<AdministrationError> for ApiError {
     fn from(error: AdministrationError) -> Self {
         match error {
             AdministrationError::Invalid(reason) => ApiError::new(ApiErrorKind::BadBody, reason),
-            AdministrationError::Refused(reason) => ApiError::new(ApiErrorKind::Conflict, reason),
+            AdministrationError::Refused(reason) => ApiError::conflict(reason),
             AdministrationError::Store(error) => api_error(error),
         }
     }

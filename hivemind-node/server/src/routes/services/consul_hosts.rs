@@ -2,7 +2,6 @@
 //! Consul.
 
 use axum::response::Response;
-use hivemind_api::model::ApiErrorKind;
 use hivemind_api::{ConsulHost, ConsulHosts};
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
@@ -51,8 +50,7 @@ fn with_membership(view: &View, member: &MemberInfo, answer: ConsulHost) -> Cons
 async fn list(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     if !view.cluster_state.is_full() {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "this node does not know all hosts; ask a voter, or a host with the role consul_api",
         ));
     }
@@ -78,7 +76,7 @@ async fn show(request: &RequestContext) -> Result<Response, ApiError> {
         let detail = format!(
             "no host with the role consul_api has the name {name}; `hivemind consul status` lists them"
         );
-        return Err(ApiError::new(ApiErrorKind::NotFound, detail));
+        return Err(ApiError::not_found(detail));
     };
     let ask = async {
         if member.node == view.node {

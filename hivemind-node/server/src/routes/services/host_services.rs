@@ -175,7 +175,7 @@ impl Addressing {
             Addressing::Name => text
                 .parse()
                 .map(Target::Named)
-                .map_err(|error| ApiError::new(NotFound, format!("not a valid service: {error}"))),
+                .map_err(|error| ApiError::not_found(format!("not a valid service: {error}"))),
         }
     }
 }
@@ -348,7 +348,7 @@ async fn send(
         .app
         .handle
         .services()
-        .ok_or_else(|| ApiError::new(NotFound, no_role))?;
+        .ok_or_else(|| ApiError::not_found(no_role))?;
     let dry_run = request.options.dry_run;
     let mut to_host = ChangeRequest::new(vec![change.clone()]);
     to_host.requester = requester(request, by);
@@ -387,8 +387,7 @@ async fn send(
         _ => None,
     };
     let unknown = |_| {
-        ApiError::new(
-            OutcomeUnknown,
+        ApiError::outcome_unknown(
             "the outcome is unknown, maybe because of a slow disk; list the services",
         )
     };
@@ -399,10 +398,7 @@ async fn send(
         &warning,
     ) {
         (Err(ServiceRequestError::NotFound(error)), Some(warning)) => {
-            return Err(ApiError::new(
-                NotFound,
-                format!("{error}. But it {warning}"),
-            ));
+            return Err(ApiError::not_found(format!("{error}. But it {warning}")));
         }
         (response, _) => response.map_err(refusal)?,
     };

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, ListedInstance, MemberState, PrometheusTargets};
+use hivemind_api::model::{ListedInstance, MemberState, PrometheusTargets};
 use hivemind_sections::catalog::Viewpoint;
 
 use crate::api_error::ApiError;
@@ -36,12 +36,9 @@ pub(crate) const ROUTES: &[Route] = &[
 
 /// Prometheus removes targets that are not in the list, but keeps them after an error.
 fn incomplete(what: &str) -> ApiError {
-    ApiError::new(
-        ApiErrorKind::Unavailable,
-        format!(
-            "this node does not know all {what} now; ask one with the role observer, dns_processor or nginx"
-        ),
-    )
+    ApiError::unavailable(format!(
+        "this node does not know all {what} now; ask one with the role observer, dns_processor or nginx"
+    ))
 }
 
 fn state_name(state: MemberState) -> String {

@@ -65,10 +65,9 @@ route_query! {
 async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Response, ApiError> {
     let status = request.app.handle.status();
     if let Some(reason) = status.stopped {
-        return Err(ApiError::new(
-            ApiErrorKind::Unavailable,
-            format!("the node has stopped: {reason}"),
-        ));
+        return Err(ApiError::unavailable(format!(
+            "the node has stopped: {reason}"
+        )));
     }
     let detail = match status.machine.phase {
         Phase::Member
@@ -92,7 +91,7 @@ async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Resp
                     silence.as_secs(),
                     max_stale.as_secs()
                 );
-                return Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1));
+                return Err(ApiError::unavailable(detail).retry_after(1));
             }
             return Ok(response::json(&Readiness {
                 phase: phase(status.machine.phase),
@@ -106,5 +105,5 @@ async fn readyz(request: &RequestContext, query: &ReadinessQuery) -> Result<Resp
         Phase::Resyncing => "the node is fetching the state of the cluster again",
         Phase::Stopped => "the node has stopped",
     };
-    Err(ApiError::new(ApiErrorKind::Unavailable, detail).retry_after(1))
+    Err(ApiError::unavailable(detail).retry_after(1))
 }

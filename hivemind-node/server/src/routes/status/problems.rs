@@ -1,7 +1,7 @@
 //! Lists the lasting problems of the cluster.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Problem, Problems};
+use hivemind_api::model::{Problem, Problems};
 use hivemind_api::rfc3339;
 use hivemind_core::problem;
 use tokio::time::timeout_at;
@@ -19,7 +19,7 @@ pub(crate) const ROUTES: &[Route] = &[Operation::read::<Problems>(
 
 async fn problems(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
-    let stopped = || ApiError::new(ApiErrorKind::Unavailable, "the node has stopped");
+    let stopped = || ApiError::unavailable("the node has stopped");
     request.respond(&view, &cluster_problems(request).await.ok_or_else(stopped)?)
 }
 

@@ -1,7 +1,7 @@
 //! Takes the reports of `hivemind watch` about its templates.
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, StuckTemplate};
+use hivemind_api::model::StuckTemplate;
 use hivemind_core::wire::access::Right;
 
 use crate::api_error::ApiError;
@@ -21,8 +21,7 @@ async fn report(request: &RequestContext) -> Result<Response, ApiError> {
     let view = request.view()?;
     let stuck: StuckTemplate = request.body()?;
     if !request.options.dry_run && !request.app.stuck_templates.add(&stuck) {
-        return Err(ApiError::new(
-            ApiErrorKind::Conflict,
+        return Err(ApiError::conflict(
             "this node has too many stuck templates; `hivemind problems` lists them",
         ));
     }
