@@ -1,5 +1,6 @@
 //! Makes text from untrusted sources safe for terminals and logs.
 
+use std::borrow::Borrow;
 use std::fmt::{self, Display, Write};
 
 /// Displays a value on one line. Escapes characters that would end the line, move the cursor,
@@ -50,6 +51,15 @@ impl Write for EscapingWriter<'_, '_> {
 pub fn is_invisible(c: char) -> bool {
     let has_no_width = matches!(c, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
     has_no_width || (c.is_whitespace() && !c.is_ascii())
+}
+
+/// The items with a separator between them, or `if_empty` if there are none.
+pub fn join_or(items: &[impl Borrow<str>], separator: &str, if_empty: &str) -> String {
+    if items.is_empty() {
+        if_empty.to_owned()
+    } else {
+        items.join(separator)
+    }
 }
 
 #[cfg(test)]

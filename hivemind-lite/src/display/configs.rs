@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use hivemind_api::text_table::table;
 use hivemind_core::ids::NodeName;
+use hivemind_core::printable::join_or;
 use hivemind_core::wire::host_config::SignedConfig;
 
 use super::{NodeOverview, NodeType, Overview, format_duration};
@@ -97,11 +98,7 @@ fn used_by(copies: &[ConfigCopy<'_>], newest: Option<&Arc<SignedConfig>>) -> Str
 }
 
 fn list_or_none(items: Vec<String>) -> String {
-    if items.is_empty() {
-        "none".to_owned()
-    } else {
-        items.join(", ")
-    }
+    join_or(&items, ", ", "none")
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use hivemind_api::text_table::table;
+use hivemind_core::printable::join_or;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 
@@ -110,11 +111,7 @@ fn voting_status(view: Option<&View>, member: Option<&MemberInfo>) -> String {
 
 fn role_names(member: &MemberInfo) -> String {
     let names: Vec<&str> = member.roles.iter().map(|role| role.name.as_str()).collect();
-    if names.is_empty() {
-        "-".to_owned()
-    } else {
-        names.join(",")
-    }
+    join_or(&names, ",", "-")
 }
 
 fn default_roles(node_type: NodeType) -> &'static str {

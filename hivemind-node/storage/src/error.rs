@@ -266,3 +266,13 @@ pub(super) enum LogError {
     #[error("{}: {source}", path.display())]
     Io { path: PathBuf, source: io::Error },
 }
+
+impl LogError {
+    /// Converts the errors of an access to `path`.
+    pub(super) fn at(path: &Path) -> impl Fn(io::Error) -> LogError + Copy {
+        move |source| LogError::Io {
+            path: path.to_owned(),
+            source,
+        }
+    }
+}

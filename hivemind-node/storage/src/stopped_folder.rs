@@ -178,10 +178,7 @@ impl StoppedFolder {
     ) -> Result<(), StoppedFolderError> {
         let listed = SnapshotFiles::new(snapshots.to_owned())
             .list()
-            .map_err(|source| LogError::Io {
-                path: snapshots.to_owned(),
-                source,
-            });
+            .map_err(LogError::at(snapshots));
         for file in self.unless_damaged(listed)?.unwrap_or_default() {
             let Some((owner, snapshot)) =
                 self.unless_damaged(snapshot_files::read_with_owner(&file))?
@@ -212,10 +209,7 @@ impl StoppedFolder {
         if !folder.is_dir() {
             return Ok(Vec::new());
         }
-        let names = content_names(folder).map_err(|source| LogError::Io {
-            path: folder.to_owned(),
-            source,
-        });
+        let names = content_names(folder).map_err(LogError::at(folder));
         Ok(self.unless_damaged(names)?.unwrap_or_default())
     }
 

@@ -10,6 +10,7 @@
 //! each stream with the free space.
 
 use hivemind_types::GroupOutcome;
+use hivemind_types::printable::join_or;
 
 use crate::file_jobs::FileJobs;
 use crate::model::{NewRecord, StreamName, record_size};
@@ -122,11 +123,7 @@ impl<'a> Capacity<'a> {
             .flat_map(|disk| &disk.limiting_voters)
             .map(|name| name.as_str())
             .collect();
-        let hosts = if names.is_empty() {
-            "this host".to_owned()
-        } else {
-            names.join(" and of ")
-        };
+        let hosts = join_or(&names, " and of ", "this host");
         format!("the disk with the data folder of {hosts}")
     }
 

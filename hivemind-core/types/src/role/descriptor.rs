@@ -1,6 +1,7 @@
 //! What a binary needs to know about a role to offer it in its settings.
 
 use super::{InstalledRole, RoleSettings, RoleSpec, Setting, SettingError, SettingValue};
+use crate::printable::join_or;
 
 /// Describes a role. Its crate exports one constant of this type, and each binary has a list of
 /// them.
@@ -53,13 +54,7 @@ impl GivenSetting {
             .split_once('=')
             .and_then(|(path, value)| Some((path.split_once('.')?, value)));
         let ((role, name), value) = parts.ok_or("write ROLE.SETTING=VALUE")?;
-        let list = |names: Vec<String>| {
-            if names.is_empty() {
-                "none".to_owned()
-            } else {
-                names.join(", ")
-            }
-        };
+        let list = |names: Vec<String>| join_or(&names, ", ", "none");
         let Some(descriptor) = RoleDescriptor::find(roles, role) else {
             return Err(format!(
                 "there is no role `{role}`; the roles are {}",

@@ -7,7 +7,7 @@ use hivemind_api::model::{
     CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
 };
 use hivemind_api::text_table::table;
-use hivemind_core::printable::printable_lines;
+use hivemind_core::printable::{join_or, printable_lines};
 use hivemind_pki::certificate_pem;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -100,11 +100,7 @@ pub(crate) async fn show(client: &ApiClient, printer: &Printer) -> Result<(), Cl
     }
     if ca_status.next.is_some() {
         let holders: Vec<_> = ca_status.key_holders.iter().map(member_name).collect();
-        let holders = if holders.is_empty() {
-            "none".to_owned()
-        } else {
-            holders.join(", ")
-        };
+        let holders = join_or(&holders, ", ", "none");
         printer.note(&format!(
             "the next CA becomes active when a majority of the voters have its key; so far: {holders}"
         ));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use clap::{Args, Subcommand};
 use hivemind_api::model::{Feature, FeatureResult, Features};
 use hivemind_api::text_table::table;
+use hivemind_core::printable::join_or;
 use hivemind_core::wire::feature::{self, FeatureName};
 use serde_json::json;
 
@@ -204,11 +205,7 @@ fn row(feature: &Feature) -> Vec<String> {
         .delayed_by
         .as_ref()
         .unwrap_or(&feature.unsupported_by);
-    let lacking = if lacking.is_empty() {
-        "-".to_owned()
-    } else {
-        lacking.join(",")
-    };
+    let lacking = join_or(lacking, ",", "-");
     let state = match (feature.enabled, feature.held) {
         (true, _) => "enabled",
         (false, true) => "held",

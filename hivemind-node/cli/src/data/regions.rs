@@ -9,6 +9,7 @@ use hivemind_api::model::{
 };
 use hivemind_api::text_table::table;
 use hivemind_client::internal::routes;
+use hivemind_core::printable::join_or;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 
@@ -159,11 +160,7 @@ fn names(region: &Region, is_voter: bool) -> String {
         .filter(|host| host.voter == is_voter)
         .map(|host| member_name(&host.member))
         .collect();
-    if names.is_empty() {
-        "-".to_owned()
-    } else {
-        names.join(", ")
-    }
+    join_or(&names, ", ", "-")
 }
 
 async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {

@@ -7,6 +7,7 @@ use hivemind_api::model::{
     Right,
 };
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT, ANONYMOUS_TOKEN_LABEL};
+use hivemind_core::printable::join_or;
 use hivemind_core::time::Timestamp;
 use hivemind_core::wire::access::{Label, MAX_CREDENTIALS};
 use hivemind_core::wire::credential_terms::MAX_LIFETIME;
@@ -405,11 +406,7 @@ impl Rights {
             .into_iter()
             .chain(self.grants.iter().map(String::as_str))
             .collect();
-        if all.is_empty() {
-            "no rights".to_owned()
-        } else {
-            all.join(", ")
-        }
+        join_or(&all, ", ", "no rights")
     }
 }
 

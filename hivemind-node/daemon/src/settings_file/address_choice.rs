@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
+use hivemind_core::printable::join_or;
 use hivemind_core::role::parse_address;
 use hivemind_runtime::DEFAULT_PORT;
 
@@ -45,11 +46,7 @@ impl AddressChoice {
                     .collect();
                 format!(
                     "this machine has no address in `{self}`; it has {}",
-                    if shown.is_empty() {
-                        "none".to_owned()
-                    } else {
-                        shown.join(", ")
-                    }
+                    join_or(&shown, ", ", "none")
                 )
             })
     }

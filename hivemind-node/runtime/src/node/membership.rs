@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use hivemind_core::machine::{HaltReason, Phase};
+use hivemind_core::printable::join_or;
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -62,11 +63,7 @@ fn listed(seeds: &[Seed]) -> String {
         .take(MAX_LISTED)
         .map(ToString::to_string)
         .collect();
-    if addresses.is_empty() {
-        "its last known addresses".to_owned()
-    } else {
-        addresses.join(", ")
-    }
+    join_or(&addresses, ", ", "its last known addresses")
 }
 
 /// Why the cluster did not confirm a change of a membership.

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use hivemind_core::printable::join_or;
 use hivemind_core::wire::command::Refusal;
 use hivemind_pki::node_keys::KeyError;
 use hivemind_pki::{CaError, CertificateFileError};
@@ -74,9 +75,5 @@ fn list_results(results: &[(SocketAddr, &'static str)]) -> String {
         .iter()
         .map(|(address, result)| format!("{address} {result}"))
         .collect();
-    if results.is_empty() {
-        "there was no address to contact".to_owned()
-    } else {
-        results.join(", ")
-    }
+    join_or(&results, ", ", "there was no address to contact")
 }

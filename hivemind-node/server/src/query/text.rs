@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use hivemind_api::model::ApiErrorKind;
+use hivemind_core::printable::join_or;
 
 use super::parameter::Parameter;
 use crate::api_error::ApiError;
@@ -73,11 +74,7 @@ pub(super) fn because(error: impl std::fmt::Display) -> String {
 }
 
 fn unsupported(name: &str, supported: Vec<&str>) -> ApiError {
-    let supported = if supported.is_empty() {
-        "none".to_owned()
-    } else {
-        supported.join(", ")
-    };
+    let supported = join_or(&supported, ", ", "none");
     bad_query(format!(
         "this path does not support the parameter `{name}`; it supports {supported}"
     ))

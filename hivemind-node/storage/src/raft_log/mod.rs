@@ -27,6 +27,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_base::atomic_file;
 use hivemind_core::ids::GroupId;
+use hivemind_core::role::BoxError;
 use hivemind_core::storage::RaftEntry;
 use hivemind_core::wire::codec;
 use hivemind_core::{EntryId, changes_voters};
@@ -273,10 +274,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         files: F,
         file_bytes: u64,
     ) -> Result<Option<OpenedLog<F>>, LogError> {
-        let failed = |source| LogError::Io {
-            path: dir.to_path_buf(),
-            source,
-        };
+        let failed = LogError::at(dir);
         if !dir.try_exists().map_err(failed)? {
             return Ok(None);
         }
@@ -656,12 +654,7 @@ fn read_group<F: FileSystem>(
     group: GroupId,
 ) -> io::Result<FoundGroup> {
     let owner = read_value::<LogOwner, F>(engine, group, OWNER_KEY, "the owner of the log")?;
-    let owner = owner.ok_or_else(|| {
-        io::Error::new(
-            io::ErrorKind::InvalidData,
-            "the owner of the log is missing",
-        )
-    })?;
+    let owner = owner.ok_or_else(|| invalid_data("the owner of the log is missing"))?;
     let snapshot_id = read_value::<SnapshotId, F>(engine, group, SNAPSHOT_KEY, "the snapshot id")?
         .filter(|snapshot_id| *snapshot_id != NO_SNAPSHOT);
     let floor = read_value::<u64, F>(engine, group, FLOOR_KEY, "the index of the first entry")?
@@ -704,10 +697,7 @@ fn read_value<T: DeserializeOwned, F: FileSystem>(
         .transpose()
         .map_err(|error| {
             tracing::debug!(group = group.0, what, %error, "cannot decode a value of a log");
-            io::Error::new(
-                io::ErrorKind::InvalidData,
-                format!("{what} cannot be decoded"),
-            )
+            invalid_data(format!("{what} cannot be decoded"))
         })
 }
 
@@ -779,9 +769,7 @@ fn open_engine<F: FileSystem>(
     let opened = catch_panic(|| Ok(Engine::open_with_file_system(config, files)));
     failure.check()?;
     // raft-engine panics if entries are missing between two records.
-    let engine = opened
-        .map_err(|panic| io::Error::new(io::ErrorKind::InvalidData, panic))?
-        .map_err(to_io)?;
+    let engine = opened.map_err(invalid_data)?.map_err(to_io)?;
     Ok(OpenedEngine {
         engine: Arc::new(engine),
         failure,
@@ -808,16 +796,10 @@ fn entries<F: FileSystem>(
         .all(|(entry, index)| entry.index == index)
         && stored.len() as u64 == last + 1 - first;
     if !consecutive {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            "entries are missing",
-        ));
+        return Err(invalid_data("entries are missing"));
     }
     if stored.iter().any(|entry| tag.rejects(entry)) {
-        return Err(io::Error::new(
-            io::ErrorKind::InvalidData,
-            "it has entries of another log",
-        ));
+        return Err(invalid_data("it has entries of another log"));
     }
     Ok(stored)
 }
@@ -832,12 +814,17 @@ fn run_in_thread<T: Send>(operation: impl FnOnce() -> io::Result<T> + Send) -> i
         .unwrap_or_else(|_| Err(io::Error::other("raft-engine panicked")))
 }
 
+/// The error for a damaged log.
+fn invalid_data(reason: impl Into<BoxError>) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, reason)
+}
+
 fn to_io(error: raft_engine::Error) -> io::Error {
     match error {
         raft_engine::Error::Io(error) => error,
         corrupt @ (raft_engine::Error::Corruption(_)
         | raft_engine::Error::Codec(_)
-        | raft_engine::Error::Protobuf(_)) => io::Error::new(io::ErrorKind::InvalidData, corrupt),
+        | raft_engine::Error::Protobuf(_)) => invalid_data(corrupt),
         other => io::Error::other(other),
     }
 }

@@ -30,10 +30,7 @@ pub(crate) fn open_or_rebuild(
     owner: Option<LogOwner>,
 ) -> Result<Option<OpenedLog<DefaultFileSystem>>, LogError> {
     let dir = folders.log();
-    let failed = |source| LogError::Io {
-        path: dir.clone(),
-        source,
-    };
+    let failed = LogError::at(&dir);
     finish_rebuild(&dir).map_err(failed)?;
     let (damage, owner) = match (RaftLog::open(&dir, DefaultFileSystem, FILE_BYTES), owner) {
         (Err(damage @ LogError::Damaged { .. }), Some(owner))

@@ -142,10 +142,7 @@ fn verify_queue(
     queue: Queue,
     receipt: &Receipt,
 ) -> Result<Vec<VerifiedFile>, LogError> {
-    let failed = |source| LogError::Io {
-        path: dir.to_path_buf(),
-        source,
-    };
+    let failed = LogError::at(dir);
     let files = queue.files(dir).map_err(failed)?;
     if let Some(gap) = files
         .windows(2)
@@ -158,10 +155,7 @@ fn verify_queue(
     }
     let mut verified = Vec::new();
     for file in &files {
-        let content = fs::read(file.path(dir)).map_err(|source| LogError::Io {
-            path: file.path(dir),
-            source,
-        })?;
+        let content = fs::read(file.path(dir)).map_err(LogError::at(&file.path(dir)))?;
         let found = VerifiedFile::new(*file, &content, files.last() == Some(file), receipt);
         verified.push(found.map_err(|why| LogError::Damaged {
             file: file.path(dir),

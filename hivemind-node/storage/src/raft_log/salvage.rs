@@ -102,10 +102,7 @@ pub(crate) fn salvage_after(
 
 /// The member that the log in `dir` names.
 pub(crate) fn owner_of(dir: &Path) -> Result<Option<LogOwner>, LogError> {
-    let failed = |source| LogError::Io {
-        path: dir.to_path_buf(),
-        source,
-    };
+    let failed = LogError::at(dir);
     let receipt = Receipt::read(dir).map_err(failed)?;
     let mut owner = receipt.owner;
     if owner.is_none() {
@@ -149,10 +146,7 @@ struct Salvage {
 
 impl Salvage {
     fn read(dir: &Path, owner: LogOwner) -> Result<Self, LogError> {
-        let failed = |source| LogError::Io {
-            path: dir.to_path_buf(),
-            source,
-        };
+        let failed = LogError::at(dir);
         let receipt = Receipt::read(dir).map_err(failed)?;
         let expected = receipt
             .groups

@@ -32,10 +32,7 @@ pub(crate) fn recover<F: FileSystem + 'static>(
     content: LogContent,
     snapshots: &SnapshotFiles,
 ) -> Result<RecoveredRaftLog, RecoveryError> {
-    let found = snapshots.list().map_err(|source| LogError::Io {
-        path: log.dir().to_path_buf(),
-        source,
-    })?;
+    let found = snapshots.list().map_err(LogError::at(log.dir()))?;
     let (snapshot, mut unreadable) = newest_readable(log, &found);
     let written = snapshot.as_ref().map(|snapshot| SnapshotId {
         index: snapshot.index,

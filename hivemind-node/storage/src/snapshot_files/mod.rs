@@ -274,10 +274,7 @@ fn read_with_parity(found: &SnapshotFile) -> Option<FileContent> {
 }
 
 fn read_as_it_is(found: &SnapshotFile) -> Result<FileContent, LogError> {
-    let failed = |source| LogError::Io {
-        path: found.path.clone(),
-        source,
-    };
+    let failed = LogError::at(&found.path);
     decode(&fs::read(&found.path).map_err(failed)?.into(), found).map_err(|error| match error {
         FileFormatError::Version(_) => failed(io::Error::other(error)),
         _ => LogError::Damaged {
