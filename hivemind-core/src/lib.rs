@@ -12,8 +12,8 @@ mod tests;
 
 use hivemind_types::{bounded_map, caught_panic};
 pub use hivemind_types::{
-    cluster_state, duration_text, error, feature_hold, injected_bug, keys, printable, rng,
-    size_text, time,
+    cluster_state, duration_text, error, feature_hold, injected_bug, keys, map_changes, printable,
+    rng, size_text, time,
 };
 
 pub use hivemind_types::{ids, problem, role, settings, view, wire};

@@ -1,21 +1,19 @@
 //! The binary `hivemind-lite`. Under the names `hivemind` and `hivemind-node`, it is the CLI and
 //! the daemon, so a release has one file.
 
-use std::fmt::Debug;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser as _;
-use hivemind_core::printable::Printable;
+use hivemind_daemon::write_field;
 use hivemind_lite::args::RunArgs;
 use hivemind_lite::output::TerminalOutput;
 use hivemind_lite::run;
-use tracing::field::Field;
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::field::MakeExt as _;
 use tracing_subscriber::filter::Targets;
-use tracing_subscriber::fmt::format::{Writer, debug_fn};
+use tracing_subscriber::fmt::format::debug_fn;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{fmt, registry};
@@ -97,14 +95,4 @@ fn start_log(verbose: u8, output: &'static TerminalOutput) {
         .with(Targets::new().with_default(libraries).with_targets(own))
         .with(lines)
         .init();
-}
-
-/// Writes a field of a log line. Escapes control characters, so that a value cannot fake other
-/// lines.
-fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> std::fmt::Result {
-    let value = Printable(format_args!("{value:?}"));
-    match field.name() {
-        "message" => write!(line, "{value}"),
-        name => write!(line, "{name}={value}"),
-    }
 }

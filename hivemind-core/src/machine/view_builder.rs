@@ -6,12 +6,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_membership::configs::{ClusterContext, Configs};
 use hivemind_types::PortProbes;
-use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use super::returning_hosts::ReturningHosts;
 use crate::ids::NodeId;
 use crate::injected_bug::InjectedBug;
+use crate::map_changes::changed_keys;
 use crate::settings::Settings;
 use crate::view::{Condition, View, ViewChanges};
 use crate::wire::host_config::SignedConfig;
@@ -86,12 +86,7 @@ impl ViewBuilder {
     }
 
     pub(super) fn set_home_voters(&mut self, voters: OrdMap<NodeId, NodeId>) {
-        for change in self.home_voters.diff(&voters) {
-            let (DiffItem::Add(&host, _)
-            | DiffItem::Update {
-                new: (&host, _), ..
-            }
-            | DiffItem::Remove(&host, _)) = change;
+        for &host in changed_keys(&self.home_voters, &voters) {
             self.changed.reachability.insert(host);
         }
         self.home_voters = voters;

@@ -15,6 +15,7 @@ pub mod error;
 pub mod ids;
 pub mod injected_bug;
 pub mod keys;
+pub mod map_changes;
 pub mod member_watch;
 mod port_probes;
 pub mod printable;

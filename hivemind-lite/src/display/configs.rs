@@ -80,7 +80,7 @@ fn sections(config: &SignedConfig) -> String {
         .sections
         .iter()
         .map(|section| format!("{} ({} B)", section.kind, section.body.len()));
-    list_or_none(sections.collect())
+    join_or(&Vec::from_iter(sections), ", ", "none")
 }
 
 /// The DNS servers that have the config. Those with an older version are listed with that version.
@@ -94,11 +94,7 @@ fn used_by(copies: &[ConfigCopy<'_>], newest: Option<&Arc<SignedConfig>>) -> Str
         }
         Some(_) | None => format!("{} (version {})", server.name, config.config.seq),
     });
-    list_or_none(servers.collect())
-}
-
-fn list_or_none(items: Vec<String>) -> String {
-    join_or(&items, ", ", "none")
+    join_or(&Vec::from_iter(servers), ", ", "none")
 }
 
 #[cfg(test)]

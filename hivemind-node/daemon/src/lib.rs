@@ -41,7 +41,7 @@ use tokio::time::{sleep, timeout};
 
 pub use args::{Args, VERSION};
 pub use error::{DaemonError, ExitStatus};
-pub use log::LogHandle;
+pub use log::{LogHandle, write_field};
 pub use mistaken_files::mistaken_files;
 pub use roles::ROLES;
 pub use sd_notify::ServiceNotifier;

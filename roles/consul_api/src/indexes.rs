@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use hivemind_sections::catalog::ServiceEntry;
 use hivemind_sections::own_node;
-use imbl::ordmap::DiffItem;
+use hivemind_types::map_changes::differences;
 
 use crate::api::objects;
 use crate::directory::{Directory, Host, HostIndexes, Indexes};
@@ -32,21 +32,15 @@ impl Indexer {
     /// The next directory with its indexes. `now` counts from 1970, and may go back.
     pub(crate) fn advance(&mut self, next: Arc<Directory>, now: Duration) -> Directory {
         let index = (now.as_millis() as u64 * INDEXES_PER_MILLISECOND).max(self.indexed.index + 1);
-        for difference in self.plain.by_id.diff(&next.by_id) {
-            match difference {
-                DiffItem::Add(node, host)
-                | DiffItem::Update {
-                    new: (node, host), ..
-                } => {
-                    let indexes = indexes_of(host, self.indexed.host(*node), index);
-                    let host = Host {
-                        indexes,
-                        ..Host::clone(host)
-                    };
-                    self.indexed.set_host(*node, Some(Arc::new(host)));
-                }
-                DiffItem::Remove(node, _) => self.indexed.set_host(*node, None),
-            }
+        for (node, _, host) in differences(&self.plain.by_id, &next.by_id) {
+            let host = host.map(|host| {
+                let indexes = indexes_of(host, self.indexed.host(*node), index);
+                Arc::new(Host {
+                    indexes,
+                    ..Host::clone(host)
+                })
+            });
+            self.indexed.set_host(*node, host);
         }
         self.indexed.index = index;
         self.indexed.datacenters = next.datacenters.clone();

@@ -31,11 +31,11 @@ use std::time::Duration;
 use hivemind_types::cluster_state::{AbsentHost, ClusterState};
 use hivemind_types::ids::{NodeId, SectionKind, Seq};
 use hivemind_types::injected_bug::InjectedBug;
+use hivemind_types::map_changes::changed_keys;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::host_config::{HeldConfig, SignedConfig};
 use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::{ShipInterest, UsedPart};
-use imbl::ordmap::DiffItem;
 use imbl::{OrdMap, OrdSet};
 
 use self::anti_entropy::AntiEntropy;
@@ -330,12 +330,7 @@ impl Configs {
     /// or has a new id.
     fn follow_absent_hosts(&mut self, state: &ClusterState, ctx: &mut Context<'_>) {
         let before = std::mem::replace(&mut self.absent_hosts, state.absent_by_id().clone());
-        for change in before.diff(state.absent_by_id()) {
-            let (DiffItem::Add(&member, _)
-            | DiffItem::Update {
-                new: (&member, _), ..
-            }
-            | DiffItem::Remove(&member, _)) = change;
+        for &member in changed_keys(&before, state.absent_by_id()) {
             // The state may be ahead of the events. If the host was a voter, the event that ends
             // its membership decides about its config.
             if state.host(member).is_none()

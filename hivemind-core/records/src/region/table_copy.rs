@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use hivemind_types::map_changes::changed_keys;
 use hivemind_types::view::View;
 use hivemind_types::wire::access::PresentedSecret;
 use hivemind_types::wire::grants::Right;
-use imbl::ordmap::DiffItem;
 
 use crate::handlers::queries::Reader;
 use crate::model::{
@@ -147,12 +147,7 @@ impl TableCopy {
         };
         let old = newest(earlier);
         let new = newest(self);
-        let key = |item| match item {
-            DiffItem::Add(key, _)
-            | DiffItem::Remove(key, _)
-            | DiffItem::Update { new: (key, _), .. } => Subject::clone(key),
-        };
-        old.diff(&new).map(key).collect()
+        changed_keys(&old, &new).cloned().collect()
     }
 }
 

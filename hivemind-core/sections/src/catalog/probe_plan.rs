@@ -7,10 +7,9 @@ use std::sync::Arc;
 
 use hivemind_types::PortProbes;
 use hivemind_types::ids::{NodeId, NodeName};
+use hivemind_types::map_changes::changed_keys;
 use hivemind_types::time::Timestamp;
 use hivemind_types::view::View;
-use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
 use imbl::ordset::DiffItem as SetDiffItem;
 
 use super::names;
@@ -201,24 +200,16 @@ impl ProbePlanner {
 
 /// The hosts that have published something else, or may be silent in another way.
 fn changed_hosts(before: &View, view: &View) -> BTreeSet<NodeId> {
-    fn keys<'a, V: PartialEq>(
-        old: &'a OrdMap<NodeId, V>,
-        new: &'a OrdMap<NodeId, V>,
-    ) -> impl Iterator<Item = NodeId> {
-        old.diff(new).map(
-            |(DiffItem::Add(node, _)
-             | DiffItem::Update { new: (node, _), .. }
-             | DiffItem::Remove(node, _))| *node,
-        )
-    }
-    let mut hosts: BTreeSet<NodeId> = keys(&before.configs, &view.configs).collect();
-    hosts.extend(keys(before.last_configs(), view.last_configs()));
-    hosts.extend(keys(&before.registered, &view.registered));
-    hosts.extend(keys(
+    let mut hosts: BTreeSet<NodeId> = changed_keys(&before.configs, &view.configs)
+        .copied()
+        .collect();
+    hosts.extend(changed_keys(before.last_configs(), view.last_configs()));
+    hosts.extend(changed_keys(&before.registered, &view.registered));
+    hosts.extend(changed_keys(
         before.cluster_state.members(),
         view.cluster_state.members(),
     ));
-    hosts.extend(keys(
+    hosts.extend(changed_keys(
         before.cluster_state.absent_by_id(),
         view.cluster_state.absent_by_id(),
     ));

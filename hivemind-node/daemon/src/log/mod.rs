@@ -167,7 +167,7 @@ fn log_panic(panic: &PanicHookInfo<'_>) {
 
 /// Writes a field of a log line. Control characters are escaped: text from another node must not
 /// forge log lines.
-fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> fmt::Result {
+pub fn write_field(line: &mut Writer<'_>, field: &Field, value: &dyn Debug) -> fmt::Result {
     let value = Printable(format_args!("{value:?}"));
     match field.name() {
         "message" => write!(line, "{value}"),

@@ -42,7 +42,7 @@ pub use tokens_and_credentials::{
 
 use crate::NodeHandle;
 use crate::driver::{ShutdownMode, StopReason};
-use hivemind_base::supervisor::TaskTracker;
+use hivemind_base::supervisor::{TaskRun, TaskTracker};
 use hivemind_transport::{PartitionFilter, Transport};
 
 /// A running node. It has all methods of its [`NodeHandle`]. Dropping it kills it like
@@ -151,6 +151,11 @@ impl Node {
         let reason = self.handle.stopped().await;
         self.tasks.wait_until_empty().await;
         reason
+    }
+
+    /// Spawns a task of this node. See [`TaskTracker::supervise`].
+    fn supervise<S: Send + 'static>(&self, job: &str, state: S, run: fn(&mut S) -> TaskRun<'_>) {
+        self.tasks.supervise(&self.handle, job, state, run);
     }
 }
 

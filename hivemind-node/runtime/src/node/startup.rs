@@ -368,35 +368,26 @@ fn start_reconcilers(
 pub(super) fn spawn_seed_resolver(node: &Node, name: NodeName, seeds: Vec<Seed>) {
     if seeds.iter().any(|seed| seed.address().is_none()) {
         let resolver = SeedResolver::new(name, seeds, node.handle.clone());
-        node.tasks.supervise(
-            &node.handle,
-            "resolves the names of seeds",
-            resolver,
-            |resolver| Box::pin(resolver.run()),
-        );
+        node.supervise("resolves the names of seeds", resolver, |resolver| {
+            Box::pin(resolver.run())
+        });
     }
 }
 
 /// Spawns the task that tries the ports of silent hosts.
 pub(super) async fn spawn_port_prober(node: &Node) {
     let prober = PortProber::start(node.handle.clone()).await;
-    node.tasks.supervise(
-        &node.handle,
-        "tries the ports of silent hosts",
-        prober,
-        |prober| Box::pin(prober.run()),
-    );
+    node.supervise("tries the ports of silent hosts", prober, |prober| {
+        Box::pin(prober.run())
+    });
 }
 
 /// Spawns a task that shows stalled transfers as a problem.
 pub(super) fn spawn_transfer_monitor(node: &Node) {
     let state = (node.handle.clone(), node.transport.stalled_transfers());
-    node.tasks.supervise(
-        &node.handle,
-        "reports stalled transfers",
-        state,
-        |(handle, stalls)| Box::pin(report_stalls(handle, stalls)),
-    );
+    node.supervise("reports stalled transfers", state, |(handle, stalls)| {
+        Box::pin(report_stalls(handle, stalls))
+    });
 }
 
 /// Spawns a task that shows copies of this node's data directory as a problem.
@@ -406,7 +397,7 @@ pub(super) fn spawn_copy_monitor(node: &Node, addresses: &[SocketAddr]) {
         .map(|address| format!(" at {}", address.ip()))
         .unwrap_or_default();
     let state = (node.handle.clone(), node.transport.refused_copy(), own);
-    node.tasks.supervise(&node.handle, "reports copies of the data directory", state, |(handle, copies, own)| Box::pin(async move {
+    node.supervise("reports copies of the data directory", state, |(handle, copies, own)| Box::pin(async move {
         let mut is_shown = false;
         loop {
             tokio::select! {
@@ -441,24 +432,19 @@ pub(super) fn spawn_registry_tasks(
 ) {
     if reads_services {
         let discovery = registry::ServiceDiscovery::new(node.handle.clone(), remote_services);
-        node.tasks.supervise(
-            &node.handle,
-            "finds registered services",
-            discovery,
-            |discovery| Box::pin(discovery.run()),
-        );
+        node.supervise("finds registered services", discovery, |discovery| {
+            Box::pin(discovery.run())
+        });
     }
     let job = "deletes the registered hosts of former members";
-    node.tasks
-        .supervise(&node.handle, job, node.handle.clone(), |node| {
-            Box::pin(registry::delete_bound_hosts(node.clone()))
-        });
+    node.supervise(job, node.handle.clone(), |node| {
+        Box::pin(registry::delete_bound_hosts(node.clone()))
+    });
 }
 
 /// Spawns the task that tells the machine when this host has published its services.
 pub(super) fn spawn_own_services_report(node: &Node) {
-    node.tasks.supervise(
-        &node.handle,
+    node.supervise(
         "waits for the services of this host",
         node.handle.clone(),
         |node| {

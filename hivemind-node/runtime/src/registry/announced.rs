@@ -8,12 +8,12 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_api::registry::Entry;
 use hivemind_core::ids::{NodeId, NodeName};
+use hivemind_core::map_changes::changed_keys;
 use hivemind_core::regions::{Record, Revision, Subject, TableCopy};
 use hivemind_core::time::Timestamp;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::SignedConfig;
 use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
 
 use super::instances::{EntryInstances, Target};
 use crate::announcements::section::{self, Notice, Notices};
@@ -114,11 +114,7 @@ impl Announced {
         if self.site.as_deref() != view.site() {
             return known.chain(view.configs.keys().copied()).collect();
         }
-        let changed = self.configs.diff(&view.configs).map(|item| match item {
-            DiffItem::Add(node, _)
-            | DiffItem::Remove(node, _)
-            | DiffItem::Update { new: (node, _), .. } => *node,
-        });
+        let changed = changed_keys(&self.configs, &view.configs).copied();
         known.chain(changed).collect()
     }
 

@@ -10,13 +10,13 @@ use std::sync::Arc;
 
 use hivemind_client::internal::ANONYMOUS;
 use hivemind_core::ids::NodeId;
+use hivemind_core::map_changes::changed_keys;
 use hivemind_core::regions::Subject;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::SignedConfig;
 use hivemind_sections::Section as _;
 use hivemind_sections::catalog::{HostServices, ServiceEntry, names};
 use imbl::OrdMap;
-use imbl::ordmap::DiffItem;
 
 use super::instances::{EntryInstances, service_in};
 
@@ -119,16 +119,8 @@ impl NameOwners {
     fn note_hosts(&mut self, view: &View) {
         let configs = [view.configs.clone(), view.last_configs().clone()];
         let mut changed = BTreeSet::new();
-        for item in self
-            .configs
-            .iter()
-            .zip(&configs)
-            .flat_map(|(old, new)| old.diff(new))
-        {
-            let (DiffItem::Add(node, _)
-            | DiffItem::Remove(node, _)
-            | DiffItem::Update { new: (node, _), .. }) = item;
-            changed.insert(*node);
+        for (old, new) in self.configs.iter().zip(&configs) {
+            changed.extend(changed_keys(old, new).copied());
         }
         for node in changed {
             let services = configs

@@ -6,16 +6,15 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use hivemind_api::model::{
-    ApiErrorKind, Config, ConfigDetail, Configs, HostRemoved, SectionContent, SectionSummary,
-    SyncCompleted,
+    Config, ConfigDetail, Configs, HostRemoved, SectionContent, SectionSummary, SyncCompleted,
 };
 use hivemind_core::ids::NodeId;
+use hivemind_core::map_changes::differences;
 use hivemind_core::view::View;
 use hivemind_core::wire::host_config::{Section, SignedConfig};
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
 use hivemind_services::history::Cursor;
-use imbl::ordmap::DiffItem;
 
 use super::events::last_event_id;
 use super::list_stream;
@@ -207,23 +206,13 @@ enum Change {
 fn changes(old: &View, new: &View) -> Vec<Change> {
     let mut removed = Vec::new();
     let mut changed = Vec::new();
-    let mut change = |node: NodeId, config: &SignedConfig| {
-        changed.extend(
-            new.cluster_state
-                .member(node)
-                .map(|member| summary(member, config)),
-        );
-    };
-    for item in old.configs.diff(&new.configs) {
-        match item {
-            DiffItem::Add(node, config) => change(*node, config),
-            DiffItem::Update {
-                old: _,
-                new: (node, config),
-            } => change(*node, config),
-            DiffItem::Remove(node, _) => {
-                removed.extend(old.cluster_state.member(*node).map(|member| &member.name))
+    for (node, _, config) in differences(&old.configs, &new.configs) {
+        match config {
+            Some(config) => {
+                let member = new.cluster_state.member(*node);
+                changed.extend(member.map(|member| summary(member, config)));
             }
+            None => removed.extend(old.cluster_state.member(*node).map(|member| &member.name)),
         }
     }
     // A host that joined again has a new member id, but its config still exists.

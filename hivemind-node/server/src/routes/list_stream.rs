@@ -4,10 +4,11 @@
 use std::sync::Arc;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Gap, SyncCompleted};
+use hivemind_api::model::{Gap, SyncCompleted};
+use hivemind_core::map_changes::differences;
 use hivemind_core::view::View;
 use hivemind_runtime::NodeHandle;
-use hivemind_services::catalog::{Catalog, SharedCatalog, differences};
+use hivemind_services::catalog::{Catalog, SharedCatalog};
 use hivemind_services::history::Cursor;
 use imbl::OrdMap;
 use serde::Serialize;
@@ -153,8 +154,8 @@ async fn write<T: Serialize + PartialEq + Send + Sync>(
             writer.wait_for(handle.changed()).await?.ok_or(Closed)?;
             continue;
         }
-        let mut changes = match &sent {
-            Some(sent) => differences(sent, items),
+        let mut changes: Vec<_> = match &sent {
+            Some(sent) => differences(sent, items).collect(),
             None => kind
                 .selected(&catalog)
                 .map(|(key, item)| (key, None, Some(item)))

@@ -19,7 +19,7 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::catalog::{CatalogHost, Viewpoint};
 use hivemind_sections::{HealthRank, PortProbes, Tally};
-use imbl::ordmap::DiffItem;
+use hivemind_types::map_changes::{changed_keys, differences};
 use imbl::{OrdMap, OrdSet};
 use parking_lot::Mutex;
 
@@ -357,7 +357,6 @@ impl Catalog {
     /// version.
     pub(crate) fn largest_changed_host(&self, earlier: &Catalog) -> usize {
         differences(&earlier.keys, &self.keys)
-            .into_iter()
             .filter_map(|(_, _, keys)| Some(keys?.ranked.len()))
             .max()
             .unwrap_or(0)
@@ -455,44 +454,23 @@ pub fn is_collecting(view: &View) -> bool {
     view.condition.incomplete && view.member(view.node).is_none_or(|own| own.is_subscriber())
 }
 
-/// What differs between two versions of a map: each key with its old and its new value.
-pub fn differences<'a, K: Ord, V: PartialEq>(
-    old: &'a OrdMap<K, V>,
-    new: &'a OrdMap<K, V>,
-) -> Vec<(&'a K, Option<&'a V>, Option<&'a V>)> {
-    let both = |item| match item {
-        DiffItem::Add(key, new) => (key, None, Some(new)),
-        DiffItem::Update {
-            old: (key, old),
-            new: (_, new),
-        } => (key, Some(old), Some(new)),
-        DiffItem::Remove(key, old) => (key, Some(old), None),
-    };
-    old.diff(new).map(both).collect()
-}
-
 /// The hosts that may look different in two views.
 fn changed_nodes(old: &View, new: &View) -> BTreeSet<NodeId> {
-    fn keys<'a, V: PartialEq>(
-        old: &'a OrdMap<NodeId, V>,
-        new: &'a OrdMap<NodeId, V>,
-    ) -> impl Iterator<Item = NodeId> {
-        differences(old, new).into_iter().map(|(node, ..)| *node)
-    }
     let before = &old.cluster_state;
     let after = &new.cluster_state;
-    let mut nodes: BTreeSet<_> = keys(&old.configs, &new.configs)
-        .chain(keys(&old.registered, &new.registered))
+    let mut nodes: BTreeSet<_> = changed_keys(&old.configs, &new.configs)
+        .chain(changed_keys(&old.registered, &new.registered))
+        .copied()
         .collect();
     nodes.extend(
-        keys(before.members(), after.members())
-            .chain(keys(before.raft_members(), after.raft_members())),
+        changed_keys(before.members(), after.members())
+            .chain(changed_keys(before.raft_members(), after.raft_members())),
     );
     nodes.extend(
-        keys(before.absent_by_id(), after.absent_by_id())
-            .chain(keys(old.last_configs(), new.last_configs())),
+        changed_keys(before.absent_by_id(), after.absent_by_id())
+            .chain(changed_keys(old.last_configs(), new.last_configs())),
     );
-    nodes.extend(keys(before.restarting(), after.restarting()));
+    nodes.extend(changed_keys(before.restarting(), after.restarting()));
     nodes.extend(
         after
             .failed()

@@ -8,6 +8,7 @@ use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::limits::MAX_INSTANCES;
+use hivemind_types::map_changes::differences;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -17,7 +18,7 @@ use super::problem_changes::{OpenProblems, ProblemChange};
 use super::problem_file;
 use super::store::History;
 use super::timeline::Journal;
-use crate::catalog::{SharedCatalog, differences, has_all_configs};
+use crate::catalog::{SharedCatalog, has_all_configs};
 
 /// The minimum time between two looks at the view, and between two writes to the file.
 const PAUSE: Duration = Duration::from_millis(50);

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 use hivemind_sections::Datacenters;
 use hivemind_types::ids::NodeId;
+use hivemind_types::map_changes::differences;
 use hivemind_types::view::Condition;
 use http::StatusCode;
-use imbl::ordmap::DiffItem;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{sleep_until, timeout};
@@ -76,15 +76,7 @@ impl Answer {
         }
         let mut is_signal = false;
         let absent = Arc::new(Host::default());
-        for difference in former.diff(hosts) {
-            let (key, old, new) = match difference {
-                DiffItem::Add(key, new) => (key, None, Some(new)),
-                DiffItem::Update {
-                    old: (key, old),
-                    new: (_, new),
-                } => (key, Some(old), Some(new)),
-                DiffItem::Remove(key, old) => (key, Some(old), None),
-            };
+        for (key, old, new) in differences(&former, hosts) {
             let old = old.filter(|host| query.includes(host, datacenters));
             let new = new.filter(|host| query.includes(host, datacenters));
             is_signal |= query.is_signal(old.unwrap_or(&absent), new.unwrap_or(&absent));

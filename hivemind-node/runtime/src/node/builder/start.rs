@@ -125,10 +125,9 @@ impl NodeBuilder {
                 cache_failure,
                 record_files,
             };
-            node.tasks
-                .supervise(&node.handle, "watches the disk", monitor, |monitor| {
-                    Box::pin(monitor.run())
-                });
+            node.supervise("watches the disk", monitor, |monitor| {
+                Box::pin(monitor.run())
+            });
             node.tasks
                 // Not supervised: it runs once. If it fails, the original stays until the next start.
                 .spawn(crate::migrated_folder::remove_original_when_running(
@@ -469,8 +468,7 @@ impl NodeBuilder {
                 ));
         }
         if profile.is_ephemeral {
-            node.tasks.supervise(
-                &node.handle,
+            node.supervise(
                 "marks the services as ephemeral",
                 node.handle.clone(),
                 |node| Box::pin(mark_as_ephemeral(node)),
@@ -480,12 +478,9 @@ impl NodeBuilder {
         spawn_copy_monitor(node, addresses);
         spawn_transfer_monitor(node);
         if self.is_founder {
-            node.tasks.supervise(
-                &node.handle,
-                "looks for another cluster",
-                node.handle.clone(),
-                |node| Box::pin(second_cluster::report_other_cluster(node.clone())),
-            );
+            node.supervise("looks for another cluster", node.handle.clone(), |node| {
+                Box::pin(second_cluster::report_other_cluster(node.clone()))
+            });
         }
     }
 
@@ -495,8 +490,7 @@ impl NodeBuilder {
             spawn_port_prober(node).await;
         }
         if profile.is_proxy {
-            node.tasks.supervise(
-                &node.handle,
+            node.supervise(
                 "tells hosts which routes are in use",
                 node.handle.clone(),
                 |node| Box::pin(route_uses::send_missing_records(node)),
