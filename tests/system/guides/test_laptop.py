@@ -58,11 +58,11 @@ def test_the_secrets_of_a_teammate_stop_working() -> None:
         reader.cluster("eu1")
         reader.sh("eu1", "hivemind credential create anna --right read > anna; cp admin-credential former-admin")
         for file in ["anna", "former-admin"]:
-            reader.wait("eu1", f"hivemind members --credential-file {file}")
+            reader.wait("eu1", f"hivemind stream show kv --credential-file {file}")
         reader.follow()
-        reader.wait("eu1", "hivemind members --credential-file admin-credential")
+        reader.wait("eu1", "hivemind stream show kv --credential-file admin-credential")
         for file in ["anna", "former-admin"]:
-            reader.wait("eu1", f"! hivemind members --credential-file {file}")
+            reader.wait("eu1", f"! hivemind stream show kv --credential-file {file}")
 
 
 def test_the_key_on_another_machine_opens_both_kinds_of_backups() -> None:
