@@ -252,8 +252,15 @@ async fn a_test_cluster_can_have_several_neighborhoods() {
     let options = TestClusterOptions::new(16).settings(small_neighborhoods());
     let cluster = options.start().await.unwrap();
     assert!(cluster.views().values().any(|view| !view.has_all_members()));
-    let watch = cluster.node("node16").unwrap().watch_members().await;
-    assert_eq!(watch.unwrap().members().count(), 16);
+    let node = cluster.node("node16").unwrap();
+    let mut watch = node.watch_members().await.unwrap();
+    // On a busy machine, the first list can time out. It must then say that it is partial.
+    let listed = read_until(&mut watch, "Listed").await;
+    let has_condition = listed.iter().any(|event| !event.starts_with("up "));
+    assert!(listed.len() == 16 || has_condition, "{listed:?}");
+    while watch.members().count() < 16 {
+        within("all are up", watch.next()).await.unwrap();
+    }
 }
 
 #[tokio::test]
