@@ -24,7 +24,7 @@ const WRITES: [&str; 16] = [
     "atomic_file::replace",
     "atomic_file::rewrite",
     "atomic_file::{",
-    "open_in_place",
+    "atomic_file::open_in_place",
     "Replacement::",
     "Rewrite::",
     "sled::Config",

@@ -57,13 +57,13 @@ class FormerShop(Shop):
     def upgrade(self) -> None:
         prepare, _read, check_routes, install, enable, _compare = upgrade_steps()
         with self.visitors.during("the upgrade") as traffic:
-            self.reader.sh("eu1", "hivemind backup /root/before-upgrade")
+            self.reader.sh("eu1", "hivemind backup ~/before-upgrade")
             self.type_from(prepare, "hivemind features enable --all")
             self.type_from(check_routes, "hivemind routes")
             assert "`hivemind voters --can-stop NAME`" in install
             for name in MACHINES:
                 self.reader.wait("eu1", f"hivemind voters --can-stop {name}")
-                self.reader.sh(name, "dpkg -i /root/hivemind_*.deb")
+                self.reader.sh(name, "dpkg -i ~/hivemind_*.deb")
                 self.reader.wait_for_daemon(name)
                 if name == "eu2":
                     self.deploy_change("Deploy with both versions")

@@ -6,6 +6,7 @@ pub(crate) mod drain_checks;
 pub(crate) mod drain_wait;
 pub(crate) mod features;
 mod fork_warning;
+pub(crate) mod group_title;
 mod host_versions;
 pub(crate) mod lock_out;
 pub(crate) mod member_lookup;

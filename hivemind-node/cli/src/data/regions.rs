@@ -13,10 +13,10 @@ use hivemind_core::printable::join_or;
 use hivemind_core::wire::region::{RegionName, is_valid_size};
 use tokio::time::{Instant, sleep};
 
+use crate::cluster::group_title::title_of;
 use crate::cluster::member_lookup::member_name;
 use crate::cluster::raft_groups::comparison::{self, VerifyArgs, describe_comparison};
 use crate::cluster::raft_groups::copy_progress::describe_progress;
-use crate::cluster::raft_groups::group_title::title_of;
 use crate::cluster::raft_groups::voters::describe_groups;
 use crate::connection::client::ApiClient;
 

@@ -4,7 +4,7 @@ use hivemind_api::model::{Credential, CredentialDetail, CredentialUse, Right};
 use hivemind_api::text_table::table;
 use hivemind_client::internal::{AGENT_SELF_GRANT, AGENT_SERVICES_GRANT};
 
-use crate::cluster::raft_groups::group_title::title_of;
+use crate::cluster::group_title::title_of;
 use crate::system_clock::format_time;
 
 pub(super) fn right_name(right: Right) -> &'static str {

@@ -14,7 +14,7 @@ use serde::Deserialize;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::group_title::title_of;
+use crate::cluster::group_title::title_of;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
 use crate::terminal::input::confirm_effect;

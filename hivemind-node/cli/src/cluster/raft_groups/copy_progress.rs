@@ -8,7 +8,7 @@ use hivemind_core::wire::region::RegionName;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::group_title::title_of;
+use crate::cluster::group_title::title_of;
 use crate::cluster::member_lookup::member_name;
 use crate::connection::client::ApiClient;
 use crate::terminal::printer::{Printer, counted};

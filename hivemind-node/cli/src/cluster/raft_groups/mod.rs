@@ -2,6 +2,5 @@
 
 pub(crate) mod comparison;
 pub(crate) mod copy_progress;
-pub(crate) mod group_title;
 pub(crate) mod leaders;
 pub(crate) mod voters;

@@ -12,7 +12,7 @@ use hivemind_core::wire::region::RegionName;
 use tokio::time::{Instant, sleep};
 
 use super::copy_progress::describe_progress;
-use super::group_title::title_of;
+use crate::cluster::group_title::title_of;
 use crate::cluster::member_lookup::member_name;
 use crate::cluster::members::voting_status_name;
 use crate::cluster::role_list::{SITE, table_with_regions};
