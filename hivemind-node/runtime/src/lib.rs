@@ -56,6 +56,7 @@ mod seeds;
 mod services;
 mod state_machine;
 mod table_copies;
+mod temporary_errors;
 pub mod testing;
 
 use std::collections::BTreeSet;

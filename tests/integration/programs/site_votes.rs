@@ -62,7 +62,11 @@ fn hosts_get_their_sites_from_tokens_and_leaders_go_where_an_operator_wants() {
     third.edit_settings("site = 'oslo'\n", "");
     wait_for_three_voters(&first);
     tool(&first, "region create eu").success();
-    for group in ["the control plane", "the global data store", "the region eu"] {
+    for group in [
+        "the control plane",
+        "the global data store",
+        "the region eu",
+    ] {
         wait_for(
             &first,
             "voters",

@@ -34,8 +34,8 @@ use super::store::Store;
 use crate::NodeHandle;
 use crate::driver::Request;
 use crate::group_calls::{group_of, result_of};
-use crate::handle::is_temporary;
 use crate::pipeline::{Pipeline, max_chunk_size};
+use crate::temporary_errors::is_temporary;
 
 const RETRY_DELAYS: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(4));
 /// The approximate size of an event in a command, without its subject and body.

@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use hivemind_base::supervisor::{Supervisor, TaskOwner};
+use hivemind_client::RegionClient;
 use hivemind_client::internal::NodeSide as _;
-use hivemind_client::{ClientError, RegionClient};
 use hivemind_core::context::Report;
 use hivemind_core::groups::{GroupStatus, ReplicatedData};
 use hivemind_core::ids::{GroupId, Index, NodeId, NodeName, Position, PublicKey, Seq};
@@ -558,17 +558,6 @@ impl TaskOwner for NodeHandle {
     async fn stopping(&self) {
         self.requests.closed().await;
     }
-}
-
-/// Whether an error ends without an operator, or `hivemind problems` already reports it.
-pub(crate) fn is_temporary(error: &ClientError) -> bool {
-    matches!(
-        error,
-        ClientError::Unavailable
-            | ClientError::NotReady { .. }
-            | ClientError::Busy
-            | ClientError::OutcomeUnknown
-    )
 }
 
 #[cfg(test)]

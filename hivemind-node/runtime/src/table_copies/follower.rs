@@ -27,7 +27,7 @@ use super::{
     database_thread, filter_for_voters, has_replica,
 };
 use crate::NodeHandle;
-use crate::handle::is_temporary;
+use crate::temporary_errors::is_temporary;
 
 /// The time between attempts while no voter responds.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
