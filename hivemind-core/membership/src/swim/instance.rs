@@ -523,7 +523,7 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
         let packet = Bytes::copy_from_slice(data);
         // The first packet to a peer costs a handshake. If a whole neighborhood starts, gossip about
         // that would connect all pairs within seconds. It can wait, because a member counts as alive
-        // before it is heard.
+        // before its first packet arrives.
         if !self.identities.contains_key(&peer.node)
             && SwimPacket::decode(&packet, self.codec).is_ok_and(|own| own.is_gossip_of_starts())
         {
