@@ -1,4 +1,4 @@
-"""Types the guide to the Django example, while visitors use the shop. It takes minutes, so only `./test long application` runs it.
+"""Types the guide to the Django example, while visitors use the shop. It takes minutes, so only `./test long manual` runs it.
 
 Only the guide's commands change the shop. The test's own commands read, or play the sentences of the page, such as `# It is 03:00.`
 """

@@ -40,7 +40,7 @@ class Host(Cluster):
         return records[0]["revision"] if records else None
 
 
-@pytest.fixture(scope="module", params=["today", "last release"])
+@pytest.fixture(scope="module", params=["today", "last_release"])
 def host(request):
     programs = PROGRAMS if request.param == "today" else released_programs()
     with Host(programs) as started:

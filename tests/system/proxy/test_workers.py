@@ -37,7 +37,11 @@ FILLERS = "".join(f'[[service]]\nname = "filler"\nport = {port}\n' for port in r
 
 
 class Fleet(Cluster):
-    """A host with workers, and a node with all readers for this version and for the last release."""
+    """A host with workers, and two nodes with all readers. The second one runs the given programs."""
+
+    def __init__(self, programs: Path) -> None:
+        super().__init__()
+        self._programs = programs
 
     def set_up(self) -> None:
         start_nginx(self.folder / "application", f"server {{ listen {WEB_PORT}; return 200 web; }}")
@@ -48,8 +52,8 @@ class Fleet(Cluster):
         self.new.own_options.append("--hold-features")
         self.bootstrap([self.new])
         self.new.hivemind("features", "release", "--all")
-        self.old = self.reader("old", released_programs())
-        self.admit(self.old)
+        self.other = self.reader("other", self._programs)
+        self.admit(self.other)
         self.host = Node(self, "host")
         self.host.roles.append("host")
         self.host.publish("services", SERVICES)
@@ -94,7 +98,7 @@ class Fleet(Cluster):
         return {reader for reader, found in has_it.items() if found}
 
     def assert_only_web_is_served(self) -> None:
-        for node in (self.new, self.old):
+        for node in (self.new, self.other):
             until(lambda: self.readers_with(node, "web") == {"dns", "nginx", "consul", "list", "prometheus"})  # noqa: B023
             until(lambda: self.proxy_status(node, "web") == 200)  # noqa: B023
             # After a reload by the last release, the former process of nginx still accepts requests for 100 ms.
@@ -103,9 +107,9 @@ class Fleet(Cluster):
                 assert self.readers_with(node, worker) == set(), (node.name, worker)
 
 
-@pytest.fixture(scope="module")
-def fleet() -> Iterator[Fleet]:
-    with Fleet() as started:
+@pytest.fixture(scope="module", params=["today", "last_release"])
+def fleet(request: pytest.FixtureRequest) -> Iterator[Fleet]:
+    with Fleet(PROGRAMS if request.param == "today" else released_programs()) as started:
         until(lambda: started.statuses(started.new, "mailer") == ["passing"] * 2)
         yield started
 
@@ -113,7 +117,7 @@ def fleet() -> Iterator[Fleet]:
 def test_no_reader_serves_a_worker_in_either_encoding(fleet: Fleet) -> None:
     fleet.assert_only_web_is_served()
     fleet.host.publish("fillers", FILLERS)
-    until(lambda: all(len(fleet.listed(node, "filler")) == 600 for node in (fleet.new, fleet.old)))
+    until(lambda: all(len(fleet.listed(node, "filler")) == 600 for node in (fleet.new, fleet.other)))
     assert fleet.statuses(fleet.new, "mailer") == ["passing"] * 2
     fleet.assert_only_web_is_served()
     (fleet.host.host_files / "fillers.toml").unlink()
