@@ -25,7 +25,6 @@ use super::rollout_turns::{Candidates, RolloutTurns};
 use super::voter_view::VoterView;
 use crate::ids::{Index, NodeId, NodeName};
 use crate::injected_bug::InjectedBug;
-use crate::node_message::NodeMessage;
 use crate::regions::{Run, RunCommand};
 use crate::time::Time;
 use crate::wire::codec;
@@ -552,12 +551,12 @@ impl Dispatcher {
                 ctx.transmit(
                     to,
                     Channel::Ordered,
-                    NodeMessage::Runs(RunsMessage::Steps {
+                    RunsMessage::Steps {
                         voter: own,
                         id,
                         run: Arc::clone(signed),
                         steps,
-                    }),
+                    },
                 )
             };
             // Each attempt takes another way, since a relay may fail or lie, and a link may be cut.

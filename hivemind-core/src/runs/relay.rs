@@ -16,7 +16,6 @@ use crate::bounded_map::BoundedMap;
 use crate::cluster_state::ClusterState;
 use crate::ids::{Digest256, NodeId};
 use crate::keys::Purpose;
-use crate::node_message::NodeMessage;
 use crate::wire::codec;
 use crate::wire::run::{Progress, RunId, RunReport, SignedRun};
 use crate::wire::run_order::{Order, SignedReport, SignedStep, Step};
@@ -88,7 +87,7 @@ impl Relay {
                     run: Arc::clone(&run),
                     steps: vec![step.clone()],
                 };
-                ctx.transmit(step.target, Channel::Ordered, NodeMessage::Runs(message));
+                ctx.transmit(step.target, Channel::Ordered, message);
             }
         }
         let Some(SignedStep {
@@ -147,7 +146,7 @@ impl Relay {
         ctx.transmit(
             relay,
             Channel::Ordered,
-            NodeMessage::Runs(RunsMessage::Reports { voter, reports }),
+            RunsMessage::Reports { voter, reports },
         );
     }
 
@@ -180,7 +179,7 @@ impl Relay {
             ctx.transmit(
                 voter,
                 Channel::Ordered,
-                NodeMessage::Runs(RunsMessage::Reports { voter, reports }),
+                RunsMessage::Reports { voter, reports },
             );
         }
     }

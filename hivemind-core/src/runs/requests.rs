@@ -22,7 +22,6 @@ use super::voter_view::VoterView;
 use crate::bounded_map::BoundedMap;
 use crate::groups::Access;
 use crate::ids::{NodeId, NodeName, RequestId};
-use crate::node_message::NodeMessage;
 use crate::regions::RUNS_STREAM;
 use crate::time::Time;
 use crate::wire::access::{EnrolledKey, PresentedSecret, Right};
@@ -120,7 +119,7 @@ impl RunRequests {
             question: question.clone(),
             credential: credential.clone(),
         };
-        ctx.transmit(voter, Channel::Ordered, NodeMessage::Runs(message));
+        ctx.transmit(voter, Channel::Ordered, message);
         let check_at = now + TIMEOUT;
         ctx.timers.set(check_at, Timer::RunQuestion { number });
         self.pending.insert(
@@ -162,11 +161,11 @@ impl RunRequests {
         ctx.transmit(
             home_voter,
             Channel::Ordered,
-            NodeMessage::Runs(RunsMessage::Question {
+            RunsMessage::Question {
                 number,
                 question,
                 credential,
-            }),
+            },
         );
     }
 
@@ -259,11 +258,11 @@ pub(crate) fn send_response(
     ctx.transmit(
         to,
         Channel::Ordered,
-        NodeMessage::Runs(RunsMessage::Response {
+        RunsMessage::Response {
             asker: requester,
             number,
             response,
-        }),
+        },
     );
 }
 
@@ -336,7 +335,7 @@ pub(crate) fn answer_request(
                     nonce: run.summary().signed.request.nonce,
                     offset,
                 };
-                ctx.transmit(target, Channel::Ordered, NodeMessage::Runs(message));
+                ctx.transmit(target, Channel::Ordered, message);
                 return Ok(None);
             }
         }))

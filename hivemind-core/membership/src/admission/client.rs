@@ -280,7 +280,7 @@ impl Admission {
                     ctx.transmit_to(
                         Recipient::Key(peer),
                         Channel::Ordered,
-                        NodeMessage::Admission(AdmissionMessage::Resume { position }),
+                        AdmissionMessage::Resume { position },
                     );
                 }
                 Some(_) | None => {

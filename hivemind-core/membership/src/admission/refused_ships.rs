@@ -24,7 +24,7 @@ use hivemind_types::{ProblemSubject, Symptom};
 use crate::context::{Context, Recipient};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::AdmissionMessage;
-use crate::protocol::node_message::{NodeFrame, NodeMessage};
+use crate::protocol::node_message::NodeFrame;
 
 /// The maximum number of peers in each table.
 const MAX_PEERS: usize = 16_384;
@@ -224,11 +224,7 @@ impl RefusedShips {
         };
         host.next_notice = ctx.now.time + NOTICE_INTERVAL;
         let notice = AdmissionMessage::Refused { nonce: 0, refusal };
-        ctx.transmit_to(
-            Recipient::Key(peer),
-            Channel::Ordered,
-            NodeMessage::Admission(notice),
-        );
+        ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, notice);
     }
 
     /// Forgets the hosts that are gone, or may have returned through another member.

@@ -334,7 +334,7 @@ impl Admission {
             ctx.transmit_to(
                 Recipient::Key(peer),
                 Channel::Ordered,
-                NodeMessage::Events(EventsMessage::Push(batch)),
+                EventsMessage::Push(batch),
             );
         }
         send(
@@ -409,7 +409,7 @@ impl Admission {
             ctx.transmit_to(
                 Recipient::Key(peer),
                 Channel::Datagram,
-                NodeMessage::Membership(MembershipMessage::Pong { token: 0 }),
+                MembershipMessage::Pong { token: 0 },
             );
         }
     }
@@ -512,11 +512,7 @@ fn redirect_to_voters(peer: PublicKey, cluster_state: &ClusterState, ctx: &mut C
 }
 
 fn send(peer: PublicKey, message: AdmissionMessage, ctx: &mut Context<'_>) {
-    ctx.transmit_to(
-        Recipient::Key(peer),
-        Channel::Ordered,
-        NodeMessage::Admission(message),
-    );
+    ctx.transmit_to(Recipient::Key(peer), Channel::Ordered, message);
 }
 
 /// The snapshot from which `node` can start. `None` if this node does not know enough.

@@ -182,11 +182,7 @@ impl Configs {
             unresponsive.retain(|node| *node == home || self.subscribers.is_on_this_side(*node));
         }
         for peer in ctx.rng.sample(&unresponsive, count) {
-            ctx.transmit(
-                peer,
-                Channel::Datagram,
-                NodeMessage::Configs(ConfigsMessage::SeqRequest),
-            );
+            ctx.transmit(peer, Channel::Datagram, ConfigsMessage::SeqRequest);
         }
     }
 
@@ -296,11 +292,7 @@ impl Configs {
     ) {
         if !self.subscribers.is_peer(sender) {
             // Only peers have comparable stores. To compare with others would be expensive.
-            ctx.transmit(
-                sender,
-                Channel::Datagram,
-                NodeMessage::Configs(ConfigsMessage::Busy),
-            );
+            ctx.transmit(sender, Channel::Datagram, ConfigsMessage::Busy);
             return;
         }
         let own = cluster.state.position().index;
@@ -362,7 +354,7 @@ impl Configs {
         } else {
             Channel::Bulk
         };
-        ctx.transmit(sender, channel, NodeMessage::Configs(answer));
+        ctx.transmit(sender, channel, answer);
     }
 
     /// Whether this node exchanges configs with another peer. Two exchanges of the same configs
@@ -457,12 +449,12 @@ impl Configs {
         ctx.transmit(
             sender,
             Channel::Bulk,
-            NodeMessage::Configs(ConfigsMessage::Versions {
+            ConfigsMessage::Versions {
                 leaves,
                 held,
                 complete,
                 rest: false,
-            }),
+            },
         );
         true
     }
@@ -515,7 +507,7 @@ impl Configs {
                     complete,
                     rest: false,
                 };
-                ctx.transmit(sender, Channel::Bulk, NodeMessage::Configs(answer));
+                ctx.transmit(sender, Channel::Bulk, answer);
             }
         }
         let tree = self.store.hash_tree();

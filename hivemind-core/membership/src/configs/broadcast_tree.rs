@@ -115,7 +115,7 @@ impl Configs {
         ctx.transmit(
             sender,
             Channel::Ordered,
-            NodeMessage::Configs(ConfigsMessage::Stored { member, version }),
+            ConfigsMessage::Stored { member, version },
         );
         if version == Some(offered) {
             let root = if root.is_none() { ctx.node } else { root };
@@ -140,7 +140,7 @@ impl Configs {
             ctx.transmit(
                 sender,
                 Channel::Ordered,
-                NodeMessage::Configs(ConfigsMessage::Stored { member, version }),
+                ConfigsMessage::Stored { member, version },
             );
             if version == Some(advertised) {
                 self.forward(member, root, false, cluster, ctx);

@@ -12,7 +12,6 @@ use crate::context::links::response_limit;
 use crate::context::{Context, DropReason};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::ConfigsMessage;
-use crate::protocol::node_message::NodeMessage;
 
 /// The maximum number of configs in a received request.
 const MAX_REQUESTED: usize = 2_048;
@@ -102,10 +101,10 @@ impl Configs {
                 ctx.transmit(
                     sender,
                     Channel::Ordered,
-                    NodeMessage::Configs(ConfigsMessage::Stored {
+                    ConfigsMessage::Stored {
                         member: sender,
                         version,
-                    }),
+                    },
                 );
                 true
             }
@@ -168,11 +167,7 @@ impl Configs {
         ctx: &mut Context<'_>,
     ) {
         self.requested.entry(source).or_default().extend(&nodes);
-        ctx.transmit(
-            source,
-            Channel::Ordered,
-            NodeMessage::Configs(ConfigsMessage::Fetch { nodes }),
-        );
+        ctx.transmit(source, Channel::Ordered, ConfigsMessage::Fetch { nodes });
     }
 
     /// Sends the requested configs. If they do not fit in one message, the sender requests the rest
@@ -206,7 +201,7 @@ impl Configs {
         ctx.transmit(
             sender,
             Channel::Bulk,
-            NodeMessage::Configs(ConfigsMessage::Batch { configs, missing }),
+            ConfigsMessage::Batch { configs, missing },
         );
     }
 

@@ -7,7 +7,6 @@ use super::{ClusterContext, Configs, placement};
 use crate::context::Context;
 use crate::protocol::frame::Channel;
 use crate::protocol::message::ConfigsMessage;
-use crate::protocol::node_message::NodeMessage;
 
 impl Configs {
     /// After a start, asks neighbors for the configs that this node must hold as a replica, and
@@ -45,7 +44,7 @@ impl Configs {
                     entry: entry.clone(),
                     root: NodeId::NONE,
                 };
-                ctx.transmit(node, Channel::Ordered, NodeMessage::Configs(offer));
+                ctx.transmit(node, Channel::Ordered, offer);
             }
         }
     }

@@ -17,7 +17,6 @@ use crate::context::timers::Timer;
 use crate::context::{Context, Report};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::ConfigsMessage;
-use crate::protocol::node_message::NodeMessage;
 use crate::storage::Write;
 
 /// The nodes that may hold the node's own config.
@@ -205,10 +204,10 @@ impl Configs {
             ctx.transmit(
                 recipient,
                 Channel::Ordered,
-                NodeMessage::Configs(ConfigsMessage::Offer {
+                ConfigsMessage::Offer {
                     entry,
                     root: NodeId::NONE,
-                }),
+                },
             );
         }
     }
@@ -282,11 +281,7 @@ impl Configs {
                 .nodes
                 .intersection(&self.own_config.holders)
             {
-                ctx.transmit(
-                    *holder,
-                    Channel::Ordered,
-                    NodeMessage::Configs(ConfigsMessage::SeqRequest),
-                );
+                ctx.transmit(*holder, Channel::Ordered, ConfigsMessage::SeqRequest);
             }
             ctx.set_timer(SHIP_CHECK_INTERVAL, Timer::Offer { round });
         }
@@ -408,11 +403,7 @@ impl Configs {
             .chain(holders.replicas)
             .collect::<BTreeSet<NodeId>>()
         {
-            ctx.transmit(
-                recipient,
-                Channel::Ordered,
-                NodeMessage::Configs(ConfigsMessage::SeqRequest),
-            );
+            ctx.transmit(recipient, Channel::Ordered, ConfigsMessage::SeqRequest);
         }
     }
 

@@ -23,6 +23,7 @@ use self::timers::{Timer, Timers};
 pub use self::transmit::Recipient;
 use self::transmit::Transmit;
 use crate::protocol::frame::Channel;
+use crate::protocol::message::MembershipMessage;
 use crate::protocol::node_message::NodeMessage;
 
 use crate::storage::Write;
@@ -166,17 +167,27 @@ pub struct Context<'a> {
 impl Context<'_> {
     /// Sends a message to a member.
     #[inline]
-    pub fn transmit(&mut self, to: NodeId, channel: Channel, message: NodeMessage) {
+    pub fn transmit(&mut self, to: NodeId, channel: Channel, message: impl Into<NodeMessage>) {
         self.transmit_to(Recipient::Node(to), channel, message);
     }
 
     /// Sends a message to any recipient.
-    pub fn transmit_to(&mut self, to: Recipient, channel: Channel, message: NodeMessage) {
+    pub fn transmit_to(
+        &mut self,
+        to: Recipient,
+        channel: Channel,
+        message: impl Into<NodeMessage>,
+    ) {
         self.out.transmits.push_back(Transmit {
             to,
             channel,
-            message,
+            message: message.into(),
         });
+    }
+
+    /// Pings a member. Its pong repeats `token`.
+    pub fn ping(&mut self, to: NodeId, token: u64) {
+        self.transmit(to, Channel::Datagram, MembershipMessage::Ping { token });
     }
 
     /// Sets a timer that fires after `delay`.

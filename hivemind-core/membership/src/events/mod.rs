@@ -426,7 +426,7 @@ impl EventLog {
                 if let Some((target, request)) =
                     self.pull.on_timer(attempt, &self.cluster_state, peers, ctx)
                 {
-                    ctx.transmit(target, Channel::Ordered, NodeMessage::Events(request));
+                    ctx.transmit(target, Channel::Ordered, request);
                 }
             }
             Timer::Announce { round } => {
@@ -434,11 +434,7 @@ impl EventLog {
                     self.dissemination
                         .announcement_targets(round, &self.cluster_state, peers, ctx)
                 {
-                    ctx.transmit(
-                        target,
-                        Channel::Datagram,
-                        NodeMessage::Events(EventsMessage::Announce),
-                    );
+                    ctx.transmit(target, Channel::Datagram, EventsMessage::Announce);
                 }
             }
             _ => {}
@@ -572,18 +568,10 @@ impl EventLog {
                 .dissemination
                 .push_targets(sender, &self.cluster_state, peers, ctx)
             {
-                ctx.transmit(
-                    target,
-                    Channel::Datagram,
-                    NodeMessage::Events(message.clone()),
-                );
+                ctx.transmit(target, Channel::Datagram, message.clone());
             }
             for target in self.dissemination.remote_targets(sender, peers, ctx) {
-                ctx.transmit(
-                    target,
-                    Channel::Datagram,
-                    NodeMessage::Events(EventsMessage::Announce),
-                );
+                ctx.transmit(target, Channel::Datagram, EventsMessage::Announce);
             }
         }
         self.dissemination.schedule_announcement(ctx);

@@ -12,7 +12,6 @@ use crate::context::links::response_limit;
 use crate::context::{Context, Report};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::{EventBatch, EventsMessage};
-use crate::protocol::node_message::NodeMessage;
 
 /// The maximum size of the events for a former member, in bytes.
 const FORMER_MEMBER_LIMIT: usize = 16 << 10;
@@ -133,11 +132,7 @@ impl EventLog {
                 return;
             }
             RateDecision::TotalLimitReached => {
-                ctx.transmit(
-                    peer,
-                    Channel::Datagram,
-                    NodeMessage::Events(EventsMessage::TryAnotherPeer),
-                );
+                ctx.transmit(peer, Channel::Datagram, EventsMessage::TryAnotherPeer);
                 return;
             }
         }
@@ -162,7 +157,7 @@ impl EventLog {
             TailRange::UpToDate => EventsMessage::PullResponse(EventBatch::default()),
         };
         self.rate_limit.add(peer, size);
-        ctx.transmit(peer, Channel::Ordered, NodeMessage::Events(response));
+        ctx.transmit(peer, Channel::Ordered, response);
     }
 
     /// The events after a position, with a checkpoint for the last one. A voter signs it if there

@@ -18,7 +18,6 @@ use crate::context::Context;
 use crate::context::links::ship_keepalive_interval;
 use crate::protocol::frame::Channel;
 use crate::protocol::message::EventsMessage;
-use crate::protocol::node_message::NodeMessage;
 
 /// A host gets this many announcements in a row. After that, only one per keepalive, because many
 /// events at once take fewer bytes.
@@ -156,7 +155,7 @@ impl EventNotices {
                 } else {
                     Channel::Datagram
                 };
-                ctx.transmit(host, channel, NodeMessage::Events(EventsMessage::Announce));
+                ctx.transmit(host, channel, EventsMessage::Announce);
             }
         }
     }

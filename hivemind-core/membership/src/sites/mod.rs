@@ -134,11 +134,7 @@ impl Sites {
                 } else {
                     // This node may have lost its vote. The ship must pull that event, even if it
                     // defers others.
-                    ctx.transmit(
-                        sender,
-                        Channel::Datagram,
-                        NodeMessage::Events(EventsMessage::Announce),
-                    );
+                    ctx.transmit(sender, Channel::Datagram, EventsMessage::Announce);
                 }
                 SiteMessage::KeepaliveAck {
                     is_degraded: self.is_degraded,

@@ -12,9 +12,8 @@ use hivemind_types::time::Time;
 use hivemind_types::wire::timing::Timing;
 
 use crate::context::Context;
-use crate::protocol::frame::Channel;
-use crate::protocol::message::{FailureReport, MembershipMessage};
-use crate::protocol::node_message::{NodeMessage, SiteMessage};
+use crate::protocol::message::FailureReport;
+use crate::protocol::node_message::SiteMessage;
 
 /// The time between two requests, unless a response is missing or a member is suspected.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -141,11 +140,7 @@ impl Poll {
             // A member that restarts or resyncs responds only to pings.
             if self.kind == PollKind::Reachability || contact.unanswered_since.is_some() {
                 let token = now.since_origin().as_micros() as u64;
-                ctx.transmit(
-                    node,
-                    Channel::Datagram,
-                    NodeMessage::Membership(MembershipMessage::Ping { token }),
-                );
+                ctx.ping(node, token);
             }
             contact.unanswered_since.get_or_insert(now);
             self.unanswered_since.get_or_insert(now);

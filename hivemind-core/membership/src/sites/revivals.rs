@@ -17,9 +17,6 @@ use hivemind_types::wire::timing::Timing;
 use imbl::OrdSet;
 
 use crate::context::Context;
-use crate::protocol::frame::Channel;
-use crate::protocol::message::MembershipMessage;
-use crate::protocol::node_message::NodeMessage;
 
 /// The time between two rounds of pings.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -76,11 +73,7 @@ impl Revivals {
             self.turn = (self.turn + MAX_SILENT) % silent.len().max(1);
         }
         for node in targets.into_iter().filter(|node| *node != own) {
-            ctx.transmit(
-                node,
-                Channel::Datagram,
-                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
-            );
+            ctx.ping(node, 0);
         }
     }
 

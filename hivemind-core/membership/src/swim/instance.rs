@@ -25,7 +25,6 @@ use crate::context::timers::Timer;
 use crate::context::{Context, DropReason, Report};
 use crate::protocol::frame::Channel;
 use crate::protocol::message;
-use crate::protocol::node_message::NodeMessage;
 
 /// The maximum number of peers: a full neighborhood without the node itself. foca's costs are
 /// linear in it.
@@ -535,8 +534,7 @@ impl Runtime<SwimIdentity> for FocaRuntime<'_, '_> {
             created: peer.created,
             packet,
         };
-        self.ctx
-            .transmit(peer.node, Channel::Datagram, NodeMessage::Membership(swim));
+        self.ctx.transmit(peer.node, Channel::Datagram, swim);
     }
 
     fn submit_after(&mut self, event: foca::Timer<SwimIdentity>, after: Duration) {

@@ -50,7 +50,6 @@ use crate::context::timers::Timer;
 use crate::context::{Context, DropReason, Report};
 use crate::protocol::frame::Channel;
 use crate::protocol::message::{self, FailureReport};
-use crate::protocol::node_message::NodeMessage;
 
 /// The maximum number of former neighborhoods in which this node still responds to probes.
 const MAX_RETIRED_INSTANCES: usize = 4;
@@ -304,11 +303,7 @@ impl Membership {
         if self.voters.contains(&node) {
             self.start_probe(node, Duration::ZERO, ctx);
         } else {
-            ctx.transmit(
-                node,
-                Channel::Datagram,
-                NodeMessage::Membership(message::MembershipMessage::Ping { token: 0 }),
-            );
+            ctx.ping(node, 0);
         }
     }
 
@@ -338,7 +333,7 @@ impl Membership {
                 ctx.transmit(
                     sender,
                     Channel::Datagram,
-                    NodeMessage::Membership(message::MembershipMessage::Pong { token }),
+                    message::MembershipMessage::Pong { token },
                 );
             }
             // `record_frame` handles responses, and the control plane the others.
@@ -368,11 +363,7 @@ impl Membership {
                 // A small site has too few remote peers to get the leader heartbeat from them in
                 // time.
                 if cluster_state.site_of(sender) != cluster_state.site_of(ctx.node) {
-                    ctx.transmit(
-                        sender,
-                        Channel::Datagram,
-                        NodeMessage::Events(message::EventsMessage::Announce),
-                    );
+                    ctx.transmit(sender, Channel::Datagram, message::EventsMessage::Announce);
                 }
             }
         }
@@ -399,7 +390,7 @@ impl Membership {
                     created: neighborhood.1,
                     packet,
                 };
-                ctx.transmit(sender, Channel::Datagram, NodeMessage::Membership(swim));
+                ctx.transmit(sender, Channel::Datagram, swim);
             }
             return Ok(());
         }
@@ -768,11 +759,7 @@ impl Membership {
             wait * slowdown as u32,
             Timer::DirectProbe { suspect, round },
         );
-        ctx.transmit(
-            suspect,
-            Channel::Datagram,
-            NodeMessage::Membership(message::MembershipMessage::Ping { token: round }),
-        );
+        ctx.ping(suspect, round);
         if is_news {
             self.update_failure_report(ctx);
         }
@@ -829,9 +816,7 @@ impl Membership {
                 ctx.transmit(
                     voter,
                     Channel::Datagram,
-                    NodeMessage::Membership(message::MembershipMessage::FailureReport(
-                        report.clone(),
-                    )),
+                    message::MembershipMessage::FailureReport(report.clone()),
                 );
             }
         }

@@ -22,7 +22,6 @@ use crate::context::Context;
 use crate::context::timers::Timer;
 use crate::protocol::frame::Channel;
 use crate::protocol::message;
-use crate::protocol::node_message::NodeMessage;
 use crate::rendezvous_hash::rank;
 
 /// The number of delegates of a neighborhood, and of voters that watch it.
@@ -224,9 +223,7 @@ fn send_keepalives(
         ctx.transmit(
             voter,
             Channel::Datagram,
-            NodeMessage::Membership(message::MembershipMessage::NeighborhoodKeepalive {
-                neighborhood: id,
-            }),
+            message::MembershipMessage::NeighborhoodKeepalive { neighborhood: id },
         );
     }
 }

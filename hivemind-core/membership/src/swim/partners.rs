@@ -12,9 +12,6 @@ use hivemind_types::ids::NodeId;
 use hivemind_types::time::Time;
 
 use crate::context::Context;
-use crate::protocol::frame::Channel;
-use crate::protocol::message::MembershipMessage;
-use crate::protocol::node_message::NodeMessage;
 
 #[derive(Clone, Copy, Debug)]
 enum Contact {
@@ -93,11 +90,7 @@ impl Partners {
                 check.suspects.push(node);
             } else {
                 *contact = Contact::PingedSince(first_ping);
-                ctx.transmit(
-                    node,
-                    Channel::Datagram,
-                    NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
-                );
+                ctx.ping(node, 0);
                 check.wait = check
                     .wait
                     .min(ping_interval)

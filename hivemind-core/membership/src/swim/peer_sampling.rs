@@ -23,7 +23,6 @@ use crate::context::timers::Timer;
 use crate::context::{Context, DropReason};
 use crate::protocol::frame::Channel;
 use crate::protocol::message;
-use crate::protocol::node_message::NodeMessage;
 
 /// The maximum number of members in a received sample.
 const MAX_SAMPLE_SIZE: usize = 8;
@@ -371,10 +370,10 @@ impl PeerSampling {
             ctx.transmit(
                 recipient,
                 Channel::Datagram,
-                NodeMessage::Membership(message::MembershipMessage::PeerSample {
+                message::MembershipMessage::PeerSample {
                     members,
                     reply_wanted,
-                }),
+                },
             );
         }
     }

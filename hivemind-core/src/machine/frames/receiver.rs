@@ -258,7 +258,7 @@ fn respond_if_ping(peer: PublicKey, message: &NodeMessage, ctx: &mut Context<'_>
         ctx.transmit_to(
             Recipient::Key(peer),
             Channel::Datagram,
-            NodeMessage::Membership(MembershipMessage::Pong { token }),
+            MembershipMessage::Pong { token },
         );
     }
 }

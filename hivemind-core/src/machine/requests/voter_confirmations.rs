@@ -8,15 +8,13 @@ use std::time::Duration;
 
 use hivemind_membership::context::Context;
 use hivemind_membership::context::timers::Timer;
-use hivemind_membership::protocol::frame::{Channel, Header};
-use hivemind_membership::protocol::message::MembershipMessage;
+use hivemind_membership::protocol::frame::Header;
 
 use crate::cluster_state::ClusterState;
 use crate::groups::Groups;
 use crate::ids::{Index, NodeId, RequestId};
 use crate::machine::effect_queue::EffectQueue;
 use crate::machine::interface::effect::Reply;
-use crate::node_message::NodeMessage;
 use crate::time::Time;
 use crate::wire::region::RegionInfo;
 
@@ -135,11 +133,7 @@ impl VoterConfirmations {
             .copied()
             .collect();
         for &node in missing.iter().filter(|node| **node != own) {
-            ctx.transmit(
-                node,
-                Channel::Datagram,
-                NodeMessage::Membership(MembershipMessage::Ping { token: 0 }),
-            );
+            ctx.ping(node, 0);
         }
         if !missing.is_empty() {
             self.next_ping = ctx.now.time + PING_INTERVAL;

@@ -183,9 +183,9 @@ fn offer(follower: NodeId, entry: HeldConfig, ctx: &mut Context<'_>) {
     ctx.transmit(
         follower,
         Channel::Ordered,
-        NodeMessage::Configs(ConfigsMessage::Offer {
+        ConfigsMessage::Offer {
             entry,
             root: NodeId::NONE,
-        }),
+        },
     );
 }

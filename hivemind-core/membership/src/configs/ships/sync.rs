@@ -80,11 +80,7 @@ impl ShipSync {
         };
         if ctx.now.time.since(self.pinged_at) >= ship_keepalive_interval(ctx.settings) {
             self.pinged_at = ctx.now.time;
-            ctx.transmit(
-                peer,
-                Channel::Datagram,
-                NodeMessage::Events(EventsMessage::Announce),
-            );
+            ctx.transmit(peer, Channel::Datagram, EventsMessage::Announce);
         }
     }
 }
@@ -325,11 +321,11 @@ impl Configs {
             ctx.transmit(
                 sender,
                 Channel::Ordered,
-                NodeMessage::Configs(ConfigsMessage::Advertise {
+                ConfigsMessage::Advertise {
                     member,
                     version,
                     root: sender,
-                }),
+                },
             );
         }
         self.fetch(sender, outdated, cluster, ctx);

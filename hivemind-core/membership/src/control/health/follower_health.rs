@@ -20,7 +20,6 @@ use crate::context::{Context, Report};
 use crate::control::ControlGroup;
 use crate::protocol::frame::Channel;
 use crate::protocol::message::MembershipMessage;
-use crate::protocol::node_message::NodeMessage;
 
 struct FollowerStatus {
     node: NodeId,
@@ -171,7 +170,7 @@ impl FollowerHealth {
             ctx.transmit(
                 voter,
                 Channel::Ordered,
-                NodeMessage::Membership(MembershipMessage::NotFollowing { nodes }),
+                MembershipMessage::NotFollowing { nodes },
             );
         }
     }

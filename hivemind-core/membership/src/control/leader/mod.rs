@@ -56,7 +56,6 @@ use crate::context::links::neighborhood_timeout;
 use crate::context::timers::Timer;
 use crate::protocol::frame::{Channel, LeaderHeartbeat};
 use crate::protocol::message::MembershipMessage;
-use crate::protocol::node_message::NodeMessage;
 
 /// The interval of reviews, in ticks of Raft.
 const REVIEW_TICKS: u32 = 4;
@@ -708,7 +707,7 @@ fn send_probe_requests(
             ctx.transmit(
                 voter,
                 Channel::Ordered,
-                NodeMessage::Membership(MembershipMessage::ProbeRequest { suspect }),
+                MembershipMessage::ProbeRequest { suspect },
             );
         }
     }

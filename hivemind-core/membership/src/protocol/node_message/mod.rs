@@ -138,6 +138,36 @@ pub enum NodeMessage {
     },
 }
 
+impl From<AdmissionMessage> for NodeMessage {
+    fn from(message: AdmissionMessage) -> Self {
+        NodeMessage::Admission(message)
+    }
+}
+
+impl From<MembershipMessage> for NodeMessage {
+    fn from(message: MembershipMessage) -> Self {
+        NodeMessage::Membership(message)
+    }
+}
+
+impl From<EventsMessage> for NodeMessage {
+    fn from(message: EventsMessage) -> Self {
+        NodeMessage::Events(message)
+    }
+}
+
+impl From<ConfigsMessage> for NodeMessage {
+    fn from(message: ConfigsMessage) -> Self {
+        NodeMessage::Configs(message)
+    }
+}
+
+impl From<RunsMessage> for NodeMessage {
+    fn from(message: RunsMessage) -> Self {
+        NodeMessage::Runs(message)
+    }
+}
+
 /// A decoded frame.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeFrame {

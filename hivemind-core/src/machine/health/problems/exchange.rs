@@ -10,7 +10,6 @@ use hivemind_membership::context::{Context, DropReason, Report};
 use hivemind_membership::control::ControlPlane;
 use hivemind_membership::events::EventLog;
 use hivemind_membership::protocol::frame::Channel;
-use hivemind_membership::protocol::message::MembershipMessage;
 use hivemind_membership::suspects::Suspects;
 use hivemind_types::{Outage, ProblemList, ProblemSubject, QUORUM_PROBLEM, SymptomReport};
 
@@ -82,8 +81,7 @@ impl ProblemExchange<'_> {
         let should_respond =
             |node| state.is_member(node) && !state.is_cut_off(node) && !state.is_dormant(node);
         for node in self.monitor.due_pings(should_respond, self.now.time) {
-            let ping = NodeMessage::Membership(MembershipMessage::Ping { token: 0 });
-            self.ctx.transmit(node, Channel::Datagram, ping);
+            self.ctx.ping(node, 0);
         }
     }
 
