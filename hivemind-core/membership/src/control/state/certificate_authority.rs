@@ -9,7 +9,7 @@ use hivemind_types::wire::certificate_authority::{CaChange, CertificateBytes, Ne
 use hivemind_types::wire::command::{CA_OVERLAP, Refusal};
 use hivemind_types::wire::event::Event;
 
-use super::Decision;
+use super::{Decision, invalid};
 
 /// Announces the next CA. The proposing voter has verified the certificates; the replicated state
 /// does not interpret them.
@@ -29,10 +29,7 @@ pub(super) fn announce(
         return Err(Refusal::Outdated);
     }
     if next.certificate == *present {
-        return Err(Refusal::Invalid {
-            reason: "the next certificate authority equals the current one; create a new one"
-                .into(),
-        });
+        return invalid("the next certificate authority equals the current one; create a new one");
     }
     Ok(Some(Event::CaChanged(CaChange::Announced {
         present: present.clone(),

@@ -5,7 +5,7 @@ use hivemind_types::ids::Index;
 use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::Event;
 
-use super::Decision;
+use super::{Decision, invalid};
 
 pub(super) fn advance_epoch(cluster_state: &ClusterState, floor: Index) -> Decision {
     if floor <= cluster_state.floor() {
@@ -13,14 +13,10 @@ pub(super) fn advance_epoch(cluster_state: &ClusterState, floor: Index) -> Decis
     }
     let last = cluster_state.position().index;
     if floor > last.next() {
-        return Err(Refusal::Invalid {
-            reason: format!("the floor {floor} is above the last event {last}"),
-        });
+        return invalid(format!("the floor {floor} is above the last event {last}"));
     }
     match cluster_state.epoch().number.checked_add(1) {
         Some(number) => Ok(Some(Event::EpochAdvanced { number, floor })),
-        None => Err(Refusal::Invalid {
-            reason: "the epoch number has reached its maximum".into(),
-        }),
+        None => invalid("the epoch number has reached its maximum"),
     }
 }

@@ -16,7 +16,7 @@ use hivemind_types::wire::credential_terms::{
 use hivemind_types::wire::event::{Event, EventDetail};
 use hivemind_types::wire::grants::Grants;
 
-use super::{DecidedEvent, Decision, DetailedDecision};
+use super::{DecidedEvent, Decision, DetailedDecision, invalid};
 
 const ONLY_MONITORING: &str =
     "a credential for monitoring cannot have a right or grants; create another one for these";
@@ -29,9 +29,9 @@ pub(super) fn create(
     match cluster_state.credential_table().get(id) {
         Some(known) if known.credential == credential => return Ok(None),
         Some(_) => {
-            return Err(invalid(format!(
+            return invalid(format!(
                 "a different credential {id} exists; create a new one"
-            )));
+            ));
         }
         None => {}
     }
@@ -53,7 +53,7 @@ pub(super) fn issue(
     now: Timestamp,
 ) -> DetailedDecision {
     if is_for_monitoring && (credential.right.is_some() || credential.grants != Grants::default()) {
-        return Err(invalid(ONLY_MONITORING));
+        return invalid(ONLY_MONITORING);
     }
     let terms = CredentialTerms {
         lifetime: ttl.map(|ttl| period(now, ttl)).transpose()?,
@@ -82,12 +82,10 @@ pub(super) fn change(
         return Ok(None);
     }
     if known.terms.is_for_monitoring {
-        return Err(invalid(ONLY_MONITORING));
+        return invalid(ONLY_MONITORING);
     }
     if !known.is_active {
-        return Err(invalid(
-            "the credential has expired; first rotate it, or give it a new lifetime",
-        ));
+        return invalid("the credential has expired; first rotate it, or give it a new lifetime");
     }
     Ok(Some(Event::CredentialsChanged(CredentialChange::Changed {
         id,
@@ -152,9 +150,9 @@ pub(super) fn rotate(
         .count()
         > MAX_FORMER_SECRETS
     {
-        return Err(invalid(format!(
+        return invalid(format!(
             "{MAX_FORMER_SECRETS} former secrets still work; wait for their end, or rotate without an overlap"
-        )));
+        ));
     }
     // After a rotation without an overlap, no former secret delivers queued events any more.
     let serves_queues = cluster_state.has_rules_of_0_1_3() && !overlap.length().is_zero();
@@ -246,9 +244,7 @@ fn find(cluster_state: &ClusterState, id: CredentialId) -> Result<KnownCredentia
 
 fn period(start: Timestamp, length: Duration) -> Result<Period, Refusal> {
     if length > MAX_LIFETIME {
-        return Err(invalid(
-            "a lifetime or overlap is at most 3660 days; choose a shorter one",
-        ));
+        return invalid("a lifetime or overlap is at most 3660 days; choose a shorter one");
     }
     Ok(Period::new(start, length))
 }
@@ -260,9 +256,9 @@ fn require_new_secret(cluster_state: &ClusterState, hash: &Digest256) -> Result<
             .find(hash, Timestamp::default())
             .is_some()
     {
-        return Err(invalid(
+        return invalid(
             "a credential with this secret exists, or the secret is empty; create a new one",
-        ));
+        );
     }
     Ok(())
 }
@@ -278,24 +274,18 @@ pub(super) fn require_free_label(
         .iter()
         .any(|known| known.id != id && known.credential.label == *label)
     {
-        return Err(invalid(
+        return invalid(
             "a credential with this label exists; change that one, or choose another label",
-        ));
+        );
     }
     Ok(())
 }
 
 fn require_capacity(cluster_state: &ClusterState) -> Result<(), Refusal> {
     if cluster_state.credentials().len() >= MAX_CREDENTIALS {
-        return Err(invalid(format!(
+        return invalid(format!(
             "there are already {MAX_CREDENTIALS} credentials; revoke some first"
-        )));
+        ));
     }
     Ok(())
-}
-
-fn invalid(reason: impl Into<String>) -> Refusal {
-    Refusal::Invalid {
-        reason: reason.into(),
-    }
 }

@@ -8,7 +8,7 @@ use hivemind_types::wire::command::Refusal;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{FeatureName, MAX_FEATURES, MAX_LACKING};
 
-use super::Decision;
+use super::{Decision, invalid};
 
 /// Enables a feature that all members support. It cannot be disabled, since the log and other data
 /// may already depend on it.
@@ -17,9 +17,9 @@ pub(super) fn enable(cluster_state: &ClusterState, feature: &FeatureName) -> Dec
         return Ok(None);
     }
     if cluster_state.features().len() >= MAX_FEATURES {
-        return Err(Refusal::Invalid {
-            reason: format!("{MAX_FEATURES} features are already enabled, which is the maximum"),
-        });
+        return invalid(format!(
+            "{MAX_FEATURES} features are already enabled, which is the maximum"
+        ));
     }
     let lacking = cluster_state.members().values().filter(|member| {
         !member.features.contains(feature) && !cluster_state.is_dormant(member.node)
@@ -62,12 +62,10 @@ pub(in crate::control) fn validate_features(
     features: &BTreeSet<FeatureName>,
 ) -> Result<(), Refusal> {
     if features.len() > MAX_FEATURES {
-        return Err(Refusal::Invalid {
-            reason: format!(
-                "the node supports {} features, more than {MAX_FEATURES}",
-                features.len()
-            ),
-        });
+        return invalid(format!(
+            "the node supports {} features, more than {MAX_FEATURES}",
+            features.len()
+        ));
     }
     Ok(())
 }

@@ -11,7 +11,7 @@ use hivemind_types::wire::member_info::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Decision, ReplicatedState, features};
+use super::{Decision, ReplicatedState, features, invalid};
 
 /// The number of granted joins to remember, for nodes that retry their request.
 const MAX_JOIN_GRANTS: usize = 4096;
@@ -74,7 +74,7 @@ pub(in crate::control) fn validate_join(join: &SignedJoin, keys: &dyn Keys) -> R
     features::validate_features(&request.features)?;
     let digest = Purpose::Join.digest(&codec::encode(request));
     if !keys.verify(&request.key, &digest, &join.signature) {
-        return invalid("the signature does not match the key of the request".into());
+        return invalid("the signature does not match the key of the request");
     }
     Ok(())
 }
@@ -109,10 +109,6 @@ fn longest_list(role: &RoleSpec) -> usize {
     .map(|list| list.len())
     .max()
     .unwrap_or(0)
-}
-
-fn invalid(reason: String) -> Result<(), Refusal> {
-    Err(Refusal::Invalid { reason })
 }
 
 impl ReplicatedState {

@@ -9,7 +9,7 @@ use hivemind_types::wire::member_info::MemberInfo;
 
 use super::admission::AdmissionState;
 use super::neighborhoods::site_of;
-use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState, invalid};
 
 /// The maximum number of reporters in the reason of a leave.
 pub(in crate::control) const MAX_REPORTERS: usize = 64;
@@ -27,14 +27,10 @@ const MAX_REMOVAL_MS: u64 = 60_000;
 /// Validates the reason of a leave without regard to the state.
 pub(in crate::control) fn validate_reason(reason: &LeaveReason) -> Result<(), Refusal> {
     match reason {
-        LeaveReason::Failed { reporters } if reporters.len() > MAX_REPORTERS => {
-            Err(Refusal::Invalid {
-                reason: format!(
-                    "the reason names {} reporters, more than {MAX_REPORTERS}",
-                    reporters.len()
-                ),
-            })
-        }
+        LeaveReason::Failed { reporters } if reporters.len() > MAX_REPORTERS => invalid(format!(
+            "the reason names {} reporters, more than {MAX_REPORTERS}",
+            reporters.len()
+        )),
         LeaveReason::Failed { .. } | LeaveReason::Requested | LeaveReason::Evicted => Ok(()),
     }
 }

@@ -16,7 +16,7 @@ use hivemind_types::wire::site::HostDatacenter;
 
 use super::features::{require_enabled, validate_features};
 use super::join::validate_roles;
-use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState, invalid};
 
 /// Whether a voter or learner that has failed must still be marked. It may have failed while its
 /// site was partitioned.
@@ -35,13 +35,11 @@ pub(super) fn announce_restart(
 ) -> Decision {
     cluster_state.require_member(node)?;
     if grace > MAX_RESTART_GRACE {
-        return Err(Refusal::Invalid {
-            reason: format!(
-                "the restart takes {} s, longer than {} s",
-                grace.as_secs(),
-                MAX_RESTART_GRACE.as_secs()
-            ),
-        });
+        return invalid(format!(
+            "the restart takes {} s, longer than {} s",
+            grace.as_secs(),
+            MAX_RESTART_GRACE.as_secs()
+        ));
     }
     if grace.is_zero() && cluster_state.stays_when_down(node) {
         return Ok(
@@ -171,12 +169,10 @@ pub(super) fn update_addresses(
 ) -> Decision {
     let known = cluster_state.require_member(node)?;
     if addresses.len() > MAX_ADDRESSES {
-        return Err(Refusal::Invalid {
-            reason: format!(
-                "the member has {} addresses, more than {MAX_ADDRESSES}",
-                addresses.len()
-            ),
-        });
+        return invalid(format!(
+            "the member has {} addresses, more than {MAX_ADDRESSES}",
+            addresses.len()
+        ));
     }
     if seq <= known.address_seq {
         return Err(Refusal::Outdated);

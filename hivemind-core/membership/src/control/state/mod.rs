@@ -384,9 +384,9 @@ impl ReplicatedState {
             ControlOperation::ReleaseFeature { feature } => {
                 credentials::revoke(cluster_state, feature_hold::id(feature))
             }
-            ControlOperation::TransferLeadership { .. } => Err(Refusal::Invalid {
-                reason: "a leadership transfer is not applied from the log".into(),
-            }),
+            ControlOperation::TransferLeadership { .. } => {
+                invalid("a leadership transfer is not applied from the log")
+            }
         };
         Ok(decision?.map(|event| DecidedEvent {
             event,
@@ -471,4 +471,11 @@ impl ReplicatedState {
         self.tail.compact(self.cluster_state.floor());
         logged
     }
+}
+
+/// Refuses a command with a reason for the operator.
+fn invalid<T>(reason: impl Into<String>) -> Result<T, Refusal> {
+    Err(Refusal::Invalid {
+        reason: reason.into(),
+    })
 }

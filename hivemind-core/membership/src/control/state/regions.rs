@@ -15,7 +15,7 @@ use hivemind_types::wire::member_info::MemberInfo;
 use hivemind_types::wire::region::{MAX_LEAVING, RegionInfo, RegionName, is_valid_size};
 use hivemind_types::wire::site::SiteName;
 
-use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState};
+use super::{DecidedEvent, Decision, DetailedDecision, ReplicatedState, invalid};
 
 /// What a region replicates.
 #[derive(Clone, Copy)]
@@ -121,7 +121,7 @@ pub(super) fn resize(cluster_state: &ClusterState, name: &RegionName, size: u8) 
 
 pub(super) fn delete(cluster_state: &ClusterState, name: &RegionName) -> Decision {
     if name.is_global() {
-        return invalid("the region global cannot be deleted; delete its streams".into());
+        return invalid("the region global cannot be deleted; delete its streams");
     }
     let (group, region) = cluster_state.region(name).ok_or(Refusal::NoSuchRegion)?;
     Ok(Some(Event::RegionDeleted {
@@ -170,7 +170,7 @@ pub(super) fn set_voters(
         .filter(|node| !voters.contains(node))
         .collect();
     if leaving.len() > MAX_LEAVING {
-        return invalid("too many voters of the region are about to leave it".into());
+        return invalid("too many voters of the region are about to leave it");
     }
     let reported = if region.reported.is_empty() {
         voters
@@ -422,8 +422,4 @@ pub(super) fn change(cluster_state: &ClusterState, group: GroupId, region: Regio
         region,
         members,
     }))
-}
-
-fn invalid<T>(reason: String) -> Result<T, Refusal> {
-    Err(Refusal::Invalid { reason })
 }

@@ -10,16 +10,16 @@ use hivemind_types::wire::event::{Event, EventDetail};
 use hivemind_types::wire::region::{MAX_STATE_MACHINES, RegionInfo, RegionName};
 
 use super::regions::{self, Content};
-use super::{DecidedEvent, DetailedDecision, ReplicatedState};
+use super::{DecidedEvent, DetailedDecision, ReplicatedState, invalid};
 
 /// Checks the size of a declaration without regard to the state.
 pub(in crate::control) fn validate_declaration(
     names: &BTreeSet<RegionName>,
 ) -> Result<(), Refusal> {
     if names.len() > MAX_STATE_MACHINES {
-        return Err(Refusal::Invalid {
-            reason: format!("the node has more than {MAX_STATE_MACHINES} state machines"),
-        });
+        return invalid(format!(
+            "the node has more than {MAX_STATE_MACHINES} state machines"
+        ));
     }
     Ok(())
 }

@@ -33,8 +33,8 @@ use self::enrolled_keys::EnrolledKeys;
 use self::ephemeral::EphemeralHosts;
 use self::fixed_sites::FixedSites;
 use self::gone_hosts::GoneHosts;
-use super::Decision;
 use super::join::validate_roles;
+use super::{Decision, invalid};
 
 /// The maximum number of revoked keys. They are never removed, so they need a limit.
 const MAX_REVOKED: usize = 1 << 16;
@@ -204,9 +204,7 @@ impl AdmissionState {
                 return Ok(None);
             }
             Some(_) => {
-                return invalid(
-                    "a different join token with this key exists; create a new one".into(),
-                );
+                return invalid("a different join token with this key exists; create a new one");
             }
             None => {}
         }
@@ -397,7 +395,7 @@ impl AdmissionState {
                 && !self.ephemeral.has_host(&request.key)
             {
                 return invalid(
-                    "a member cannot become ephemeral; first run `hivemind leave` on it".into(),
+                    "a member cannot become ephemeral; first run `hivemind leave` on it",
                 );
             }
         }
@@ -459,9 +457,9 @@ impl AdmissionState {
         cluster_state: &ClusterState,
     ) -> Result<(), Refusal> {
         if self.revoked_keys.len() >= MAX_REVOKED {
-            return Err(Refusal::Invalid {
-                reason: format!("{MAX_REVOKED} keys are already revoked, which is the maximum"),
-            });
+            return invalid(format!(
+                "{MAX_REVOKED} keys are already revoked, which is the maximum"
+            ));
         }
         self.revoked_keys.insert(key);
         self.forget_key(&key, cluster_state);
@@ -491,7 +489,9 @@ impl AdmissionState {
         }
         let enrolled = self.enrolled_keys.get(&key).ok_or(Refusal::NotEnrolled)?;
         if enrolled.token.is_none() {
-            return invalid("this host created the cluster and may do everything; change its settings, and restart it".into());
+            return invalid(
+                "this host created the cluster and may do everything; change its settings, and restart it",
+            );
         }
         if self.ephemeral.has_host(&key) {
             refuse_votes(
@@ -507,7 +507,7 @@ impl AdmissionState {
             Ok(()) => {}
             Err(Refusal::VoterNotAdmitted) => {
                 return invalid(
-                    "the host may vote now; first remove `voter = true` from its settings, and restart it".into(),
+                    "the host may vote now; first remove `voter = true` from its settings, and restart it",
                 );
             }
             Err(Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. }) => {
@@ -691,8 +691,4 @@ fn is_enrolled(known: &EnrollmentInfo, request: &Enrollment) -> bool {
     (&known.name, known.token) == (&request.name, Some(request.token))
         && known.permissions == requested_permissions(&known.permissions, request)
         && check_permissions(&known.permissions, &request.roles, request.voter).is_ok()
-}
-
-fn invalid<T>(reason: String) -> Result<T, Refusal> {
-    Err(Refusal::Invalid { reason })
 }
