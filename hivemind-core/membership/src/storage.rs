@@ -17,6 +17,7 @@ pub use hivemind_types::{
     DISK_RESERVE, File, FileError, FileId, FileReader, FileWriter, Files, Job, NewFile, ReadError,
     Sizes,
 };
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// A write that takes longer has failed. The node then stops, because others can replace a voter
@@ -98,6 +99,11 @@ pub enum Write {
 }
 
 impl Write {
+    /// Sets one entry of the cache to the encoding of `value`.
+    pub fn cached(key: Bytes, value: &impl Serialize) -> Write {
+        Write::Cache(vec![(key, Some(codec::encode(value).into()))])
+    }
+
     /// Addresses the writes of a Raft group to its log.
     pub fn of_group(group: GroupId, writes: Vec<RaftWrite>) -> Vec<Write> {
         writes
@@ -209,8 +215,13 @@ pub const MAX_CACHE_ENTRY: usize = 32 << 20;
 /// The cluster state in a cache, without the latest events. `None` if there is none, or if it is
 /// damaged.
 pub fn cached_cluster_state(cache: &[(Bytes, Bytes)]) -> Option<ClusterState> {
-    let (_, saved) = cache.iter().find(|(key, _)| *key == CLUSTER_STATE_KEY)?;
-    codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved).ok()
+    cached_value(cache, &CLUSTER_STATE_KEY)
+}
+
+/// The entry of the cache with this key, if it exists and decodes.
+pub fn cached_value<T: DeserializeOwned>(cache: &[(Bytes, Bytes)], key: &Bytes) -> Option<T> {
+    let (_, saved) = cache.iter().find(|(found, _)| found == key)?;
+    codec::decode::<T, MAX_CACHE_ENTRY>(saved).ok()
 }
 
 /// The cache key of the cluster state. Later events are stored separately.

@@ -6,13 +6,13 @@ use hivemind_membership::configs::Configs;
 use hivemind_membership::context::{Context, Outbox, Report};
 use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::{
-    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, event_key,
+    CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, MAX_CACHE_ENTRY, Write, cached_value, event_key,
 };
 
 use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, Position};
 use crate::wire::codec;
-use crate::wire::event::{Checkpoint, LogEvent};
+use crate::wire::event::LogEvent;
 use crate::wire::host_config::HeldConfig;
 
 /// This many events before the saved cluster state are kept as history.
@@ -54,13 +54,7 @@ fn restore_event_log(
     identity: &Identity,
     ctx: &Context<'_>,
 ) -> Result<Option<EventLog>, Report> {
-    let value = |key: &Bytes| {
-        cache
-            .iter()
-            .find(|(found, _)| found == key)
-            .map(|(_, value)| value)
-    };
-    let Some(saved) = value(&CLUSTER_STATE_KEY) else {
+    let Some((_, saved)) = cache.iter().find(|(key, _)| *key == CLUSTER_STATE_KEY) else {
         return Ok(None);
     };
     let mut cluster_state = codec::decode::<ClusterState, MAX_CACHE_ENTRY>(saved)
@@ -82,9 +76,7 @@ fn restore_event_log(
     let events = apply_events(cache, &mut cluster_state);
     let mut log = EventLog::new(cluster_state, ctx.settings.events.tail_bytes);
     log.restore_history(events);
-    if let Some(Ok(checkpoint)) =
-        value(&CHECKPOINT_KEY).map(|value| codec::decode::<Checkpoint, MAX_CACHE_ENTRY>(value))
-    {
+    if let Some(checkpoint) = cached_value(cache, &CHECKPOINT_KEY) {
         log.add_checkpoint(checkpoint);
     }
     Ok(Some(log))
@@ -108,18 +100,14 @@ pub(super) fn apply_events(
 }
 
 pub(super) fn save_cluster_state(cluster_state: &ClusterState, out: &mut Outbox) {
-    out.writes.push(Write::Cache(vec![(
-        CLUSTER_STATE_KEY,
-        Some(codec::encode(cluster_state).into()),
-    )]));
+    out.writes
+        .push(Write::cached(CLUSTER_STATE_KEY, cluster_state));
 }
 
 /// Saves the signature of the last event, with which this node can prove a fork after a restart.
 pub(super) fn save_checkpoint(log: &EventLog, out: &mut Outbox) {
     if let Some(checkpoint) = log.known_checkpoint() {
-        let value = codec::encode(checkpoint).into();
-        out.writes
-            .push(Write::Cache(vec![(CHECKPOINT_KEY, Some(value))]));
+        out.writes.push(Write::cached(CHECKPOINT_KEY, checkpoint));
     }
 }
 
@@ -142,10 +130,8 @@ pub(super) fn save_event(
     cluster_state: &ClusterState,
     out: &mut Outbox,
 ) {
-    out.writes.push(Write::Cache(vec![(
-        event_key(logged.index.0),
-        Some(codec::encode(logged).into()),
-    )]));
+    out.writes
+        .push(Write::cached(event_key(logged.index.0), logged));
     let interval = save_interval(cluster_state);
     if position.index.0.is_multiple_of(interval) {
         // The state includes all events that arrived together, so it is saved only once for them.

@@ -53,7 +53,7 @@ use self::subscribers::Subscribers;
 use self::unresponsive_peers::UnresponsivePeers;
 use crate::context::timers::Timer;
 use crate::context::{Context, Report};
-use crate::storage::Write;
+use crate::storage::{Write, config_key};
 
 /// What the machine must do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -590,20 +590,13 @@ impl Configs {
 
     /// Caches a config and reports the change.
     fn config_changed(&mut self, entry: &HeldConfig, ctx: &mut Context<'_>) {
-        let value = hivemind_types::wire::codec::encode(entry);
-        ctx.write(Write::Cache(vec![(
-            crate::storage::config_key(entry.member),
-            Some(value.into()),
-        )]));
+        ctx.write(Write::cached(config_key(entry.member), entry));
         self.outputs.push_back(Output::ConfigChanged {
             member: entry.member,
         });
     }
 
     fn remove_from_cache(&mut self, member: NodeId, ctx: &mut Context<'_>) {
-        ctx.write(Write::Cache(vec![(
-            crate::storage::config_key(member),
-            None,
-        )]));
+        ctx.write(Write::Cache(vec![(config_key(member), None)]));
     }
 }

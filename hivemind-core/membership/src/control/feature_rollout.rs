@@ -20,7 +20,6 @@ use bytes::Bytes;
 use hivemind_types::ids::{NodeName, Position, PublicKey};
 use hivemind_types::time::Time;
 use hivemind_types::wire::access::AdmissionPolicy;
-use hivemind_types::wire::codec;
 use hivemind_types::wire::event::Event;
 use hivemind_types::wire::feature::{AUTO_ENABLE_AFTER, FeatureName, FeatureProgress};
 use hivemind_types::wire::member_info::MemberInfo;
@@ -28,7 +27,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state::ReplicatedState;
 use crate::context::Context;
-use crate::storage::{FEATURE_SUPPORT_KEY, MAX_CACHE_ENTRY, Write};
+use crate::storage::{FEATURE_SUPPORT_KEY, Write, cached_value};
 
 /// The cache is written this often. A restart of the voter loses the time since then.
 const SAVE_INTERVAL: Duration = Duration::from_mins(5);
@@ -153,12 +152,8 @@ pub struct FeatureRollout {
 impl FeatureRollout {
     /// Continues with what the cache has. A damaged entry is ignored.
     pub fn restore(cache: &[(Bytes, Bytes)]) -> Self {
-        let saved = cache.iter().find(|(key, _)| *key == FEATURE_SUPPORT_KEY);
-        let pending = saved.and_then(|(_, value)| {
-            codec::decode::<BTreeMap<FeatureName, Support>, MAX_CACHE_ENTRY>(value).ok()
-        });
         FeatureRollout {
-            pending: pending.unwrap_or_default(),
+            pending: cached_value(cache, &FEATURE_SUPPORT_KEY).unwrap_or_default(),
             ..FeatureRollout::default()
         }
     }
@@ -202,10 +197,7 @@ impl FeatureRollout {
                 .values_mut()
                 .filter(|support| support.position == state.cluster_state.position());
             current.for_each(|support| support.since.retain(|key, _| admitted.contains(key)));
-            ctx.out.writes.push(Write::Cache(vec![(
-                FEATURE_SUPPORT_KEY,
-                Some(codec::encode(&self.pending).into()),
-            )]));
+            ctx.write(Write::cached(FEATURE_SUPPORT_KEY, &self.pending));
         }
     }
 

@@ -92,10 +92,8 @@ impl SteadyClock {
     pub(crate) fn save_if_due(&mut self, out: &mut Outbox) {
         if self.last.wall.0.abs_diff(self.saved.0) >= SAVE_INTERVAL_MS {
             self.saved = self.last.wall;
-            out.writes.push(Write::Cache(vec![(
-                STEADY_CLOCK_KEY,
-                Some(codec::encode(&self.date()).into()),
-            )]));
+            out.writes
+                .push(Write::cached(STEADY_CLOCK_KEY, &self.date()));
         }
     }
 
