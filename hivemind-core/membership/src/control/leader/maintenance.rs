@@ -3,7 +3,6 @@
 //! the cluster through the [gate].
 
 use hivemind_types::ids::{Index, NodeId, ProposalId};
-use hivemind_types::wire::command::Proposal;
 use hivemind_types::wire::control_operation::ControlOperation;
 
 use super::gate;
@@ -31,7 +30,7 @@ impl Maintenance {
         downtimes: &Downtimes,
         group: &mut ControlGroup,
         ctx: &Context<'_>,
-    ) -> Vec<Proposal<ControlOperation>> {
+    ) -> Vec<(ProposalId, ControlOperation)> {
         let tasks = [
             (&mut self.compaction, compact_events(group, ctx)),
             (&mut self.overdue_restart, expire_restart(group, ctx)),
@@ -60,22 +59,14 @@ impl Maintenance {
             {
                 let id = group.next_internal_id(ctx);
                 *proposed = Some(id);
-                due.push(Proposal {
-                    id,
-                    time: ctx.now.wall,
-                    command,
-                });
+                due.push((id, command));
             }
         }
         if !self.gate.is_some_and(|id| group.is_pending(id)) {
             for command in step_of_gate(group, ctx).unwrap_or_default() {
                 let id = group.next_internal_id(ctx);
                 self.gate = Some(id);
-                due.push(Proposal {
-                    id,
-                    time: ctx.now.wall,
-                    command,
-                });
+                due.push((id, command));
             }
         }
         due

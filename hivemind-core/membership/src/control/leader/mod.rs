@@ -411,8 +411,8 @@ impl Leader {
         let has_removed_members = self.propose_leaves(review.failed, group, ctx);
         let due = self.maintenance.due_proposals(&self.downtimes, group, ctx);
         let has_maintained = !due.is_empty();
-        for proposal in due {
-            self.propose(proposal, group, ctx);
+        for (id, command) in due {
+            self.propose(id, command, group, ctx);
         }
         has_changed_voters || has_changed_regions || has_removed_members || has_maintained
     }
@@ -533,18 +533,11 @@ impl Leader {
             tracing::debug!(group = ?region, ?voters, "proposing new voters for a region");
             let id = group.next_internal_id(ctx);
             self.region_changes.insert(region, id);
-            self.propose(
-                Proposal {
-                    id,
-                    time: ctx.now.wall,
-                    command: ControlOperation::SetRegionVoters {
-                        group: region,
-                        voters,
-                    },
-                },
-                group,
-                ctx,
-            );
+            let command = ControlOperation::SetRegionVoters {
+                group: region,
+                voters,
+            };
+            self.propose(id, command, group, ctx);
         }
         has_changes
     }
@@ -647,15 +640,7 @@ impl Leader {
             }
             let id = group.next_internal_id(ctx);
             self.failure_reports.propose(suspect, id, ctx.now.time);
-            self.propose(
-                Proposal {
-                    id,
-                    time: ctx.now.wall,
-                    command,
-                },
-                group,
-                ctx,
-            );
+            self.propose(id, command, group, ctx);
             any = true;
         }
         any
@@ -663,10 +648,16 @@ impl Leader {
 
     fn propose(
         &mut self,
-        proposal: Proposal<ControlOperation>,
+        id: ProposalId,
+        command: ControlOperation,
         group: &mut ControlGroup,
         ctx: &mut Context<'_>,
     ) {
+        let proposal = Proposal {
+            id,
+            time: ctx.now.wall,
+            command,
+        };
         let deadline = ctx.now.time + ctx.settings.raft.proposal_timeout;
         self.handle_proposal(proposal, deadline, group, ctx);
     }
