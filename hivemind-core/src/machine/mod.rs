@@ -453,11 +453,13 @@ impl Machine {
             }
             MachineInput::PrepareStop => self.groups.prepare_stop(),
             MachineInput::StartSurvey => {
-                let id = self.begin_survey();
+                let id = self.surveys.start(&survey_view!(self), &mut context!(self));
                 answer = Some(InputAnswer::SurveyStarted(id));
             }
             MachineInput::PollSurvey { id } => {
-                let result = self.continue_survey(id);
+                let result = self
+                    .surveys
+                    .poll(id, &survey_view!(self), &mut context!(self));
                 answer = Some(InputAnswer::Survey(result));
             }
             MachineInput::PlanRecovery {

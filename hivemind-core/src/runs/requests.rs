@@ -298,7 +298,7 @@ pub(crate) fn answer_request(
                 RunResponse::Unreachable(
                     run.targets()
                         .keys()
-                        .filter(|host| !is_reachable(view, host))
+                        .filter(|host| !view.reaches(host))
                         .cloned()
                         .collect(),
                 )
@@ -386,7 +386,7 @@ fn list_hosts(
     }
     let hosts = hosts.into_iter().filter(|(name, _)| Some(name) > after);
     let hosts = hosts.map(|(name, description)| KnownHost {
-        is_reachable: is_reachable(view, &name),
+        is_reachable: view.reaches(&name),
         name,
         description,
     });
@@ -396,11 +396,6 @@ fn list_hosts(
         bytes <= MAX_LIST_BYTES
     };
     RunResponse::Hosts(hosts.take_while(fits).collect())
-}
-
-fn is_reachable(view: VoterView<'_>, host: &NodeName) -> bool {
-    view.running_member(host)
-        .is_some_and(|node| view.is_reachable(node))
 }
 
 /// All hosts that were admitted, running or not.

@@ -39,7 +39,7 @@ use crate::context::{Context, Recipient, Report};
 use crate::event_source::EventSource;
 use crate::protocol::batch_verification::{self, BatchError};
 use crate::protocol::frame::{Channel, Header};
-use crate::protocol::message::{ClusterSnapshot, EventBatch, EventsMessage};
+use crate::protocol::message::{EventBatch, EventsMessage};
 use crate::protocol::node_message::NodeMessage;
 
 /// The largest batch that is pushed, in bytes of events. A larger one is announced and pulled.
@@ -292,12 +292,6 @@ impl EventLog {
         if checkpoint.index == self.position().index && checkpoint.chain == self.position().chain {
             self.tail.add_checkpoint(checkpoint);
         }
-    }
-
-    /// Whether a voter signed this snapshot. The voters are taken from the snapshot itself, because
-    /// a joining node has no other source.
-    pub fn is_signed(snapshot: &ClusterSnapshot, ctx: &Context<'_>) -> bool {
-        batch_verification::is_signed(snapshot, ctx.keys)
     }
 
     /// Handles the position in the header of a frame. `chain` is the prefix of its chain hash. A

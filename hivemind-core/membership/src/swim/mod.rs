@@ -115,12 +115,6 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Failure detection of a node that is not a member yet. It starts with
-    /// [`Membership::enter_neighborhood`].
-    pub fn new() -> Self {
-        Membership::default()
-    }
-
     /// Starts SWIM among `peers`, the other members of `neighborhood`. The event `created` created
     /// it. If this node is already in that neighborhood, only the list of peers changes. The node
     /// responds to probes in the former neighborhood for a while, and continues its direct probes

@@ -16,7 +16,6 @@ use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::{
     EMPTY_REGISTRY_KEY, Identity, RecoveredRaftLog, RecoveredState, Write,
 };
-use hivemind_membership::swim::Membership;
 use hivemind_raft::LogLoss;
 use thiserror::Error;
 
@@ -241,7 +240,7 @@ impl Machine {
             timers: Timers::default(),
             out: Outbox::default(),
             effects: Default::default(),
-            membership: Membership::new(),
+            membership: Default::default(),
             sites: Default::default(),
             suspects: Default::default(),
             forks: Default::default(),

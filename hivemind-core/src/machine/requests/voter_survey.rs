@@ -20,7 +20,7 @@ use imbl::OrdSet;
 use crate::cluster_state::ClusterState;
 use crate::groups::{CopyState, GroupHealth, Groups, probe};
 use crate::ids::{GroupId, NodeId, ProposalId};
-use crate::machine::{Machine, Phase};
+use crate::machine::Phase;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
 use crate::regions::GLOBAL;
@@ -361,17 +361,6 @@ impl Surveys {
             survey.pending.remove(&(group, from));
         }
         true
-    }
-}
-
-impl Machine {
-    pub(crate) fn begin_survey(&mut self) -> SurveyId {
-        self.surveys.start(&survey_view!(self), &mut context!(self))
-    }
-
-    pub(crate) fn continue_survey(&mut self, id: SurveyId) -> Option<SurveyResult> {
-        self.surveys
-            .poll(id, &survey_view!(self), &mut context!(self))
     }
 }
 

@@ -155,7 +155,7 @@ impl Network {
     pub(super) fn start(&mut self, node: NodeId) {
         let cluster_state = self.cluster_state.state_for(node).expect("it is a member");
         let voters = cluster_state.raft_members().keys().copied().collect();
-        let mut membership = Membership::new();
+        let mut membership = Membership::default();
         membership.set_voters(voters);
         let subsystem = Node {
             membership,
