@@ -35,10 +35,10 @@ const CHANGE_LIMIT: usize = 64 << 20;
 const MIN_REWRITE: u64 = 1 << 20;
 /// A new file needs this many bytes of space besides its content.
 const MIN_FREE_SPACE: usize = 16 << 10;
-/// Suffix of a damaged cache, which is kept for analysis until the next one.
-const DAMAGED_SUFFIX: &str = ".damaged";
-/// Suffix of the file that replaces a missing or damaged cache.
-const SPARE_SUFFIX: &str = ".spare";
+/// Extension of a damaged cache, which is kept for analysis until the next one.
+const DAMAGED_EXTENSION: &str = "damaged";
+/// Extension of the file that replaces a missing or damaged cache.
+const SPARE_EXTENSION: &str = "spare";
 
 #[derive(Debug, Error)]
 enum CacheError {
@@ -70,7 +70,7 @@ impl Change {
 }
 
 /// A file of keys and values that the node can get again from others.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Cache {
     path: PathBuf,
     budget: DiskBudget,
@@ -92,43 +92,30 @@ impl Cache {
     /// Opens the cache at `path`, and returns its content. If the cache is damaged, moves it aside
     /// and uses the spare.
     pub(super) fn open(path: PathBuf, budget: DiskBudget) -> (Self, Vec<(Bytes, Bytes)>) {
-        let entries = read(&path);
-        if let Err(error @ CacheError::Newer) = &entries {
-            tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
-            let failure = Arc::new(OnceLock::from(format!(
-                "{error}. Install that version, or move {} aside",
-                path.display()
-            )));
-            return (
-                Cache {
-                    path,
-                    budget,
-                    file: None,
-                    spare: None,
-                    unsaved: None,
-                    failure,
-                },
-                Vec::new(),
-            );
-        }
-        let mut entries = entries.unwrap_or_else(|error| {
-            let aside = move_aside(&path);
-            tracing::warn!(file = %path.display(), %error, ?aside, "the cache is damaged; moving it aside and rebuilding it");
-            Entries::new()
-        });
-        let spare_path = with_suffix(&path, SPARE_SUFFIX);
+        let mut cache = Cache {
+            path: path.clone(),
+            budget,
+            ..Cache::default()
+        };
+        let mut entries = match read(&path) {
+            Ok(entries) => entries,
+            Err(error @ CacheError::Newer) => {
+                tracing::warn!(file = %path.display(), %error, "cannot create a cache; running without one");
+                let advice = format!("Install that version, or move {} aside", path.display());
+                cache.failure.get_or_init(|| format!("{error}. {advice}"));
+                return (cache, Vec::new());
+            }
+            Err(error) => {
+                let aside = move_aside(&path);
+                tracing::warn!(file = %path.display(), %error, ?aside, "the cache is damaged; moving it aside and rebuilding it");
+                Entries::new()
+            }
+        };
         if !path.exists() {
-            entries = read(&spare_path).unwrap_or_default();
+            entries = read(&path.with_added_extension(SPARE_EXTENSION)).unwrap_or_default();
         }
         let content = entries.clone().into_iter().collect();
-        let mut cache = Cache {
-            path,
-            budget,
-            file: None,
-            spare: None,
-            unsaved: Some(entries),
-            failure: Arc::default(),
-        };
+        cache.unsaved = Some(entries);
         cache.save_all();
         (cache, content)
     }
@@ -147,7 +134,7 @@ impl Cache {
         }) else {
             return;
         };
-        self.spare = CacheFile::create(&with_suffix(&self.path, SPARE_SUFFIX), &entries).inspect_err(|error| {
+        self.spare = CacheFile::create(&self.path.with_added_extension(SPARE_EXTENSION), &entries).inspect_err(|error| {
 tracing::debug!(file = %self.path.display(), %error, "cannot create the spare cache");
 }).ok();
         match CacheFile::create(&self.path, &entries) {
@@ -187,7 +174,7 @@ tracing::debug!(file = %self.path.display(), %error, "cannot create the spare ca
         }
         let record = record(changes);
         self.pause_if_disk_is_full(record.len() as u64);
-        let spare_path = with_suffix(&self.path, SPARE_SUFFIX);
+        let spare_path = self.path.with_added_extension(SPARE_EXTENSION);
         if let Some(spare) = &mut self.spare
             && let Err(error) = spare.append(&spare_path, &record)
         {
@@ -327,13 +314,7 @@ fn apply_record(mut body: &[u8], entries: &mut Entries) -> Result<(), CacheError
 }
 
 fn move_aside(path: &Path) -> io::Result<()> {
-    fs::rename(path, with_suffix(path, DAMAGED_SUFFIX))
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
-    name.push(suffix);
-    name.into()
+    fs::rename(path, path.with_added_extension(DAMAGED_EXTENSION))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The identity file: the node's cluster, member id and name, and its private key.
 
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hivemind_base::atomic_file;
 use hivemind_core::storage::Identity;
@@ -62,13 +62,11 @@ impl IdentityFile {
         new_key: &dyn Fn() -> Vec<u8>,
     ) -> Result<Self, OpenError> {
         let path = folder.join(Self::NAME);
-        if let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))? {
-            let content = decode(&file)
-                .map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?;
+        if let Some((identity, key)) = Self::read_identity(folder.path())? {
             return Ok(IdentityFile {
                 path,
-                identity: content.identity,
-                key: content.key,
+                identity,
+                key,
             });
         }
         if let Some(other) = ["raft", "snapshots", "own"]
@@ -94,7 +92,7 @@ impl IdentityFile {
     /// Reads the identity and the key without opening the data directory. Returns `None` if the
     /// identity file does not exist.
     pub(super) fn read_identity(
-        folder: &std::path::Path,
+        folder: &Path,
     ) -> Result<Option<(Option<Identity>, NodeKey)>, OpenError> {
         let path = folder.join(Self::NAME);
         let Some(file) = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))?

@@ -51,7 +51,6 @@ use cache::{Cache, Change as CacheChange};
 pub use damaged_files::damaged_files_problem;
 use data_folder::DataFolder;
 use identity_file::IdentityFile;
-use own_config_file::OwnConfigFile;
 use raft_folders::RaftFolders;
 use raft_store::RaftStore;
 use raft_store::group_logs::Logs;
@@ -239,7 +238,6 @@ struct Disk {
     folder: Arc<DataFolder>,
     budget: DiskBudget,
     identity: IdentityFile,
-    own: OwnConfigFile,
     cache: Cache,
     /// The Raft log of the control plane.
     control: RaftStore,
@@ -282,7 +280,7 @@ impl Disk {
         data_folder::start_reserve::free_up_space(dir, &budget);
         crate::migrate::convert_data_folder(dir)?;
         let identity = IdentityFile::open(&folder, new_key)?;
-        let (own, config) = OwnConfigFile::open(&folder)?;
+        let own_config = own_config_file::read(&folder)?;
         let owner = identity.identity().and_then(log_owner);
         let expected = identity
             .identity()
@@ -317,7 +315,7 @@ impl Disk {
         let recovered = RecoveredState {
             identity: identity.identity().cloned(),
             raft_logs,
-            own_config: config,
+            own_config,
             cache: records,
         };
         let records = RecordFiles::open(folder.path(), budget.clone())?;
@@ -336,7 +334,6 @@ impl Disk {
                 folder,
                 budget,
                 identity,
-                own,
                 cache,
                 control,
                 groups,
@@ -429,7 +426,7 @@ impl Disk {
             }
             Write::OwnConfig(config) => {
                 self.commit()?;
-                self.own.write(config.as_ref())
+                own_config_file::write(&self.folder, config.as_ref())
             }
             Write::Cache(records) => {
                 cache_changes.extend(

@@ -3,8 +3,6 @@
 //! This is the only authoritative copy: no other node may create a newer version of it. Therefore
 //! it is not in the cache, which may get lost.
 
-use std::path::PathBuf;
-
 use hivemind_base::atomic_file;
 use hivemind_core::wire::codec;
 use hivemind_core::wire::host_config::{CONFIG_LIMIT, SignedConfig};
@@ -16,35 +14,28 @@ use super::error::{OpenError, WriteError};
 /// Maximum size of the encoded config with its signature, in bytes.
 const LIMIT: usize = CONFIG_LIMIT + 1024;
 
-#[derive(Debug)]
-pub(super) struct OwnConfigFile {
-    path: PathBuf,
+const NAME: &str = "own";
+
+/// Reads the config. `None` if the file does not exist.
+pub(super) fn read(folder: &DataFolder) -> Result<Option<SignedConfig>, OpenError> {
+    let path = folder.join(NAME);
+    let file = atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))?;
+    file.map(|file| decode(&file))
+        .transpose()
+        .map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))
 }
 
-impl OwnConfigFile {
-    pub(super) fn open(folder: &DataFolder) -> Result<(Self, Option<SignedConfig>), OpenError> {
-        let path = folder.join("own");
-        let config = match atomic_file::read(&path).map_err(|error| OpenError::io(&path, error))? {
-            None => None,
-            Some(file) => Some(
-                decode(&file)
-                    .map_err(|why| OpenError::damaged(&path, folder.path(), why.to_string()))?,
-            ),
-        };
-        Ok((OwnConfigFile { path }, config))
+/// Replaces the config, or removes the file if `config` is `None`.
+pub(super) fn write(folder: &DataFolder, config: Option<&SignedConfig>) -> Result<(), WriteError> {
+    let path = folder.join(NAME);
+    match config {
+        Some(config) => atomic_file::replace(
+            &path,
+            &checksummed_file::encode_file(FileKind::OwnConfig, &[&codec::encode(config)]),
+        ),
+        None => atomic_file::remove(&path),
     }
-
-    /// Replaces the config, or removes the file if `config` is `None`.
-    pub(super) fn write(&self, config: Option<&SignedConfig>) -> Result<(), WriteError> {
-        match config {
-            Some(config) => atomic_file::replace(
-                &self.path,
-                &checksummed_file::encode_file(FileKind::OwnConfig, &[&codec::encode(config)]),
-            ),
-            None => atomic_file::remove(&self.path),
-        }
-        .map_err(|error| WriteError::io(&self.path, error))
-    }
+    .map_err(|error| WriteError::io(&path, error))
 }
 
 fn decode(file: &[u8]) -> Result<SignedConfig, FileFormatError> {
