@@ -268,6 +268,13 @@ pub(super) enum LogError {
 }
 
 impl LogError {
+    pub(super) fn damaged(file: &Path, why: impl Into<String>) -> Self {
+        LogError::Damaged {
+            file: file.to_owned(),
+            why: why.into(),
+        }
+    }
+
     /// Converts the errors of an access to `path`.
     pub(super) fn at(path: &Path) -> impl Fn(io::Error) -> LogError + Copy {
         move |source| LogError::Io {

@@ -2,7 +2,6 @@
 //! They belong to no member id.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -72,7 +71,8 @@ pub(super) fn write(folder: &Path, slot: GroupId, write: &RaftWrite) -> Result<(
     let written = match write {
         RaftWrite::Snapshot(RaftSnapshot { bytes, .. }) => {
             let head = checksummed_file::encode_head(FileKind::Slot, &[bytes]);
-            create_parent(&path)
+            path.parent()
+                .map_or(Ok(()), data_folder::create_durably)
                 .and_then(|()| atomic_file::replace_with_parts(&path, &[&head, bytes]))
         }
         RaftWrite::Clear { .. } => atomic_file::remove(&path),
@@ -83,12 +83,4 @@ pub(super) fn write(folder: &Path, slot: GroupId, write: &RaftWrite) -> Result<(
         }
     };
     written.map_err(|error| WriteError::io(&path, error))
-}
-
-fn create_parent(path: &Path) -> io::Result<()> {
-    let Some(parent) = path.parent().filter(|parent| !parent.is_dir()) else {
-        return Ok(());
-    };
-    data_folder::create_private(parent)?;
-    atomic_file::sync_parent(parent)
 }

@@ -122,19 +122,23 @@ pub(super) fn create_private(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)
 }
 
+/// Like [`create_private`], and makes the name of a new directory durable.
+pub(super) fn create_durably(path: &Path) -> io::Result<()> {
+    if path.is_dir() {
+        return Ok(());
+    }
+    create_private(path)?;
+    atomic_file::sync_parent(path)
+}
+
 pub(super) fn create(path: &Path) -> Result<(), OpenError> {
     match fs::metadata(path) {
-        Ok(found) if found.is_dir() => return Ok(()),
-        Ok(_) => {
-            return Err(OpenError::NotADirectory {
-                path: path.to_path_buf(),
-            });
-        }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-        Err(error) => return Err(OpenError::io(path, error)),
+        Ok(found) if !found.is_dir() => Err(OpenError::NotADirectory {
+            path: path.to_path_buf(),
+        }),
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(OpenError::io(path, error)),
+        Ok(_) | Err(_) => create_durably(path).map_err(|error| OpenError::io(path, error)),
     }
-    create_private(path).map_err(|error| OpenError::io(path, error))?;
-    atomic_file::sync_parent(path).map_err(|error| OpenError::io(path, error))
 }
 
 /// Whether the disk of a directory can take this many bytes, and a few small writes.

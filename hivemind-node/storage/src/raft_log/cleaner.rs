@@ -27,6 +27,7 @@ use raft_engine::env::FileSystem;
 use raft_engine::internals::LogQueue;
 
 use super::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngine, catch_panic};
+use super::files::Queue;
 use super::receipt::OpenReceipt;
 use super::repair::NewestFile;
 use crate::data_folder::has_space;
@@ -289,7 +290,8 @@ impl<F: FileSystem> Shared<F> {
     }
 
     fn mark_rewrite_queue(&self) -> io::Result<()> {
-        NewestFile::of_rewrites(&self.dir)?.mark(&self.dir, self.newest_file(LogQueue::Rewrite))
+        NewestFile::of(&self.dir, Queue::Rewrite)?
+            .mark(&self.dir, self.newest_file(LogQueue::Rewrite))
     }
 
     /// Runs a step of raft-engine, which reports errors by a panic. A failed read leaves the log

@@ -60,6 +60,14 @@ impl FirstFailure {
         self.check().err()
     }
 
+    /// Remembers an error, and passes it on [without its message](without_message).
+    fn note<T>(&self, result: io::Result<T>) -> io::Result<T> {
+        result.map_err(|error| {
+            self.set(&error);
+            without_message(&error)
+        })
+    }
+
     /// Runs a change of the log. Any error of it stops the file system, also one that raft-engine
     /// did not get from there.
     pub(crate) fn guard(&self, change: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
@@ -115,13 +123,6 @@ impl<F> FailStopFileSystem<F> {
 }
 
 impl<F: FileSystem> FailStopFileSystem<F> {
-    fn remember_failure<T>(&self, result: io::Result<T>) -> io::Result<T> {
-        result.map_err(|error| {
-            self.failure.set(&error);
-            without_message(&error)
-        })
-    }
-
     fn wrap_handle(&self, path: &Path, inner: F::Handle) -> FailStopHandle<F::Handle> {
         let file = LogFile::at(path);
         let syncs_every_record = file.is_some_and(|file| file.queue == Queue::Rewrite);
@@ -143,14 +144,16 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> io::Result<Self::Handle> {
         self.failure.check()?;
-        let created = self.remember_failure(open_patiently(|| self.inner.create(&path)))?;
+        let created = self
+            .failure
+            .note(open_patiently(|| self.inner.create(&path)))?;
         // The watermark must not name a file that a crash can remove.
-        self.remember_failure(atomic_file::sync_parent(path.as_ref()))?;
+        self.failure.note(atomic_file::sync_parent(path.as_ref()))?;
         Ok(self.wrap_handle(path.as_ref(), created))
     }
 
     fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> io::Result<Self::Handle> {
-        let opened = self.remember_failure(self.inner.open(&path, permission))?;
+        let opened = self.failure.note(self.inner.open(&path, permission))?;
         Ok(self.wrap_handle(path.as_ref(), opened))
     }
 
@@ -162,14 +165,14 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
         match self.inner.delete(&path) {
             // The node has replaced a file that the disk had lost.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            result => self.remember_failure(result)?,
+            result => self.failure.note(result)?,
         }
-        self.remember_failure(atomic_file::sync_parent(path.as_ref()))
+        self.failure.note(atomic_file::sync_parent(path.as_ref()))
     }
 
     fn rename<P: AsRef<Path>>(&self, from: P, to: P) -> io::Result<()> {
         self.failure.check()?;
-        self.remember_failure(self.inner.rename(from, to))
+        self.failure.note(self.inner.rename(from, to))
     }
 
     fn new_reader(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Reader> {
@@ -177,7 +180,9 @@ impl<F: FileSystem> FileSystem for FailStopFileSystem<F> {
     }
 
     fn new_writer(&self, handle: Arc<Self::Handle>) -> io::Result<Self::Writer> {
-        let inner = self.remember_failure(self.inner.new_writer(handle.inner.clone()))?;
+        let inner = self
+            .failure
+            .note(self.inner.new_writer(handle.inner.clone()))?;
         Ok(FailStopWriter {
             inner,
             handle,
@@ -203,10 +208,7 @@ pub(crate) struct FailStopHandle<H> {
 impl<H: Handle> FailStopHandle<H> {
     fn unless_failed(&self, operation: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         self.failure.check()?;
-        operation().map_err(|error| {
-            self.failure.set(&error);
-            without_message(&error)
-        })
+        self.failure.note(operation())
     }
 }
 
@@ -222,9 +224,7 @@ impl<H: Handle> Handle for FailStopHandle<H> {
     /// Always returns `Ok`, because raft-engine panics on an error. [`FirstFailure::get`] returns
     /// the failure.
     fn sync(&self) -> io::Result<()> {
-        if let Err(error) = self.unless_failed(|| self.inner.sync()) {
-            self.failure.set(&error);
-        }
+        let _is_remembered = self.unless_failed(|| self.inner.sync());
         Ok(())
     }
 }

@@ -39,7 +39,7 @@ use serde::de::DeserializeOwned;
 
 use self::cleaner::{LogCleaner, WriteKind};
 use self::fail_stop_file_system::{FailStopFileSystem, FirstFailure, OpenedEngine, catch_panic};
-use self::files::Extents;
+use self::files::{Extents, Queue};
 use self::receipt::{GroupSummary, OpenReceipt, Receipt, Summaries};
 use self::repair::NewestFile;
 use self::stored_entry::{HistoryId, Link, LogTag, decode_entry, encode_entries};
@@ -219,10 +219,8 @@ impl<F: FileSystem> Drop for RaftLog<F> {
     fn drop(&mut self) {
         self.cleaner.finish();
         // After a failure, the last record may not be durable.
-        if self.failure.get().is_none()
-            && let Err(error) = self.receipt.close()
-        {
-            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
+        if self.failure.get().is_none() {
+            self.receipt.close();
         }
     }
 }
@@ -257,7 +255,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             engine: opened.engine,
             failure: opened.failure,
             receipt: opened.receipt,
-            newest_file: NewestFile::of(dir)?,
+            newest_file: NewestFile::of(dir, Queue::Append)?,
             owner,
             groups: BTreeMap::new(),
             staged: LogBatch::default(),
@@ -284,7 +282,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             return Ok(None);
         }
         let damaged_or_failed = |error: io::Error| match error.kind() {
-            io::ErrorKind::InvalidData => damaged(dir, &error.to_string()),
+            io::ErrorKind::InvalidData => LogError::damaged(dir, error.to_string()),
             _ => failed(error),
         };
         let opened =
@@ -292,7 +290,8 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         sync_with_parent(dir).map_err(failed)?;
         let mut found = BTreeMap::new();
         for region in opened.engine.raft_groups() {
-            let group = group_of(region).ok_or_else(|| damaged(dir, "it has an unknown group"))?;
+            let group = group_of(region)
+                .ok_or_else(|| LogError::damaged(dir, "it has an unknown group"))?;
             found.insert(
                 group,
                 read_group(&opened.engine, group).map_err(damaged_or_failed)?,
@@ -303,7 +302,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             .map(|(&group, found)| (group, found.log.summary()))
             .collect();
         if receipt.contradicts(&extents, &summaries) {
-            return Err(damaged(
+            return Err(LogError::damaged(
                 dir,
                 "it does not have the entries that were written",
             ));
@@ -317,29 +316,21 @@ impl<F: FileSystem + 'static> RaftLog<F> {
             return Ok(None);
         };
         if found.values().any(|group| group.owner != owner) {
-            return Err(damaged(dir, "its groups belong to several members"));
+            return Err(LogError::damaged(
+                dir,
+                "its groups belong to several members",
+            ));
         }
         opened.receipt.set_groups(owner, summaries);
         // After the next write, the disk must not say any more that the log is closed.
-        if let Err(error) = opened.receipt.save_durably() {
-            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
-        }
+        opened.receipt.save_durably();
         let mut log = RaftLog::new(dir, opened, owner, file_bytes).map_err(failed)?;
         let mut contents = BTreeMap::new();
-        for (
-            group,
-            FoundGroup {
-                log: group_log,
-                content,
-                has_compacted_entries,
-                ..
-            },
-        ) in found
-        {
-            let floor = group_log.floor;
-            log.groups.insert(group, group_log);
-            contents.insert(group, content);
-            if has_compacted_entries {
+        for (group, found) in found {
+            let floor = found.log.floor;
+            log.groups.insert(group, found.log);
+            contents.insert(group, found.content);
+            if found.has_compacted_entries {
                 log.stage_compaction(group, floor);
             }
         }
@@ -526,9 +517,7 @@ impl<F: FileSystem + 'static> RaftLog<F> {
         self.commit()?;
         // With an older watermark, a hole could hide this record, and the former entries would seem
         // to continue the next snapshot.
-        if let Err(error) = self.receipt.save_durably() {
-            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
-        }
+        self.receipt.save_durably();
         Ok(())
     }
 
@@ -602,26 +591,16 @@ impl<F: FileSystem + 'static> RaftLog<F> {
 
     fn rewrite_values(&mut self, group: GroupId) -> Result<(), WriteError> {
         self.put(group, OWNER_KEY, codec::encode(&self.owner))?;
-        let Some(GroupLog {
-            hard_state,
-            snapshot_id,
-            floor,
-            ..
-        }) = self.groups.get(&group)
-        else {
+        let Some(log) = self.groups.get(&group) else {
             return Ok(());
         };
-        let hard_state = hard_state.clone();
-        let snapshot_id = *snapshot_id;
-        let floor = *floor;
+        let hard_state = log.hard_state.clone();
+        let snapshot_id = log.snapshot_id.unwrap_or(NO_SNAPSHOT);
+        let floor = log.floor;
         if let Some(hard_state) = hard_state {
             self.put(group, HARD_STATE_KEY, hard_state.to_vec())?;
         }
-        self.put(
-            group,
-            SNAPSHOT_KEY,
-            codec::encode(&snapshot_id.unwrap_or(NO_SNAPSHOT)),
-        )?;
+        self.put(group, SNAPSHOT_KEY, codec::encode(&snapshot_id))?;
         self.put(group, FLOOR_KEY, codec::encode(&floor))
     }
 
@@ -701,13 +680,6 @@ fn read_value<T: DeserializeOwned, F: FileSystem>(
         })
 }
 
-fn damaged(dir: &Path, why: &str) -> LogError {
-    LogError::Damaged {
-        file: dir.to_path_buf(),
-        why: why.into(),
-    }
-}
-
 /// Removes a directory with its content. Renames it first, so that a crash never leaves half a
 /// directory under the old name. [`remove_discarded`] deletes the rest after a crash.
 pub(super) fn discard(dir: &Path) -> io::Result<()> {
@@ -721,18 +693,14 @@ pub(super) fn discard(dir: &Path) -> io::Result<()> {
 
 /// Deletes what an interrupted [`discard`] left behind.
 pub(super) fn remove_discarded(dir: &Path) -> io::Result<()> {
-    remove_dir_if_exists(&discarded_path(dir))
+    match std::fs::remove_dir_all(discarded_path(dir)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        Ok(()) | Err(_) => Ok(()),
+    }
 }
 
 fn discarded_path(dir: &Path) -> PathBuf {
     dir.with_extension("dropped")
-}
-
-fn remove_dir_if_exists(dir: &Path) -> io::Result<()> {
-    match std::fs::remove_dir_all(dir) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        Ok(()) | Err(_) => Ok(()),
-    }
 }
 
 /// Syncs the directory of the log and its parent. raft-engine syncs neither when it creates its

@@ -265,13 +265,19 @@ impl OpenReceipt {
     }
 
     /// Like [`OpenReceipt::save_durably`], after the last write of the log.
-    pub(crate) fn close(&self) -> io::Result<()> {
+    pub(crate) fn close(&self) {
         self.content.lock().exactness = Exactness::Always;
-        self.save_durably()
+        self.save_durably();
     }
 
     /// Like [`OpenReceipt::save`], but durable.
-    pub(crate) fn save_durably(&self) -> io::Result<()> {
+    pub(crate) fn save_durably(&self) {
+        if let Err(error) = self.write_and_sync() {
+            tracing::debug!(%error, "cannot save the receipt of a log; the older one stays");
+        }
+    }
+
+    fn write_and_sync(&self) -> io::Result<()> {
         let file = open_in_place(&self.path)?;
         self.write_to(&file)?;
         file.sync_data()?;

@@ -75,22 +75,20 @@ pub(crate) fn has_records(extents: &Extents) -> bool {
 }
 
 fn lacks_newest_files(dir: &Path) -> LogError {
-    LogError::Damaged {
-        file: dir.to_path_buf(),
-        why: "the newest log files are missing".into(),
-    }
+    LogError::damaged(dir, "the newest log files are missing")
 }
 
 /// The number of the newest file that [`NewestFile`] has marked. 0 if there is none.
 pub(crate) fn newest_marked(dir: &Path, queue: Queue) -> io::Result<u64> {
-    last_number(
-        dir,
-        if queue == Queue::Append {
-            MARK_SUFFIX
-        } else {
-            REWRITE_MARK_SUFFIX
-        },
-    )
+    let marks = list_files(dir, mark_suffix(queue))?;
+    Ok(marks.last().map_or(0, |(number, _)| *number))
+}
+
+fn mark_suffix(queue: Queue) -> &'static str {
+    match queue {
+        Queue::Append => MARK_SUFFIX,
+        Queue::Rewrite => REWRITE_MARK_SUFFIX,
+    }
 }
 
 /// Marks each new log file, so that [`repair_log`] notices if it is lost.
@@ -101,19 +99,14 @@ pub(crate) struct NewestFile {
 }
 
 impl NewestFile {
-    /// The first file of a log needs no mark: a voter knows that it had a log.
-    pub(crate) fn of(dir: &Path) -> io::Result<Self> {
-        Ok(NewestFile {
-            number: last_number(dir, MARK_SUFFIX)?.max(1),
-            suffix: MARK_SUFFIX,
-        })
-    }
-
-    pub(crate) fn of_rewrites(dir: &Path) -> io::Result<Self> {
-        Ok(NewestFile {
-            number: last_number(dir, REWRITE_MARK_SUFFIX)?,
-            suffix: REWRITE_MARK_SUFFIX,
-        })
+    pub(crate) fn of(dir: &Path, queue: Queue) -> io::Result<Self> {
+        let mut number = newest_marked(dir, queue)?;
+        // The first file of a log needs no mark: a voter knows that it had a log.
+        if queue == Queue::Append {
+            number = number.max(1);
+        }
+        let suffix = mark_suffix(queue);
+        Ok(NewestFile { number, suffix })
     }
 
     /// Call this after a synced write to the file with this number, before it is acknowledged.
@@ -130,13 +123,6 @@ impl NewestFile {
     }
 }
 
-/// The highest number of the files with a suffix. 0 if there are none.
-fn last_number(dir: &Path, suffix: &str) -> io::Result<u64> {
-    Ok(list_files(dir, suffix)?
-        .last()
-        .map_or(0, |(number, _)| *number))
-}
-
 fn verify_queue(
     dir: &Path,
     queue: Queue,
@@ -148,19 +134,16 @@ fn verify_queue(
         .windows(2)
         .find(|pair| pair[0].number + 1 != pair[1].number)
     {
-        return Err(LogError::Damaged {
-            file: gap[0].path(dir),
-            why: "the next file is missing".into(),
-        });
+        return Err(LogError::damaged(
+            &gap[0].path(dir),
+            "the next file is missing",
+        ));
     }
     let mut verified = Vec::new();
     for file in &files {
         let content = fs::read(file.path(dir)).map_err(LogError::at(&file.path(dir)))?;
         let found = VerifiedFile::new(*file, &content, files.last() == Some(file), receipt);
-        verified.push(found.map_err(|why| LogError::Damaged {
-            file: file.path(dir),
-            why,
-        })?);
+        verified.push(found.map_err(|why| LogError::damaged(&file.path(dir), why))?);
     }
     let newest = verified
         .iter()

@@ -90,7 +90,7 @@ pub(crate) fn salvage_after(
         .summary
         .snapshot_id
         .replace(snapshot)
-        .map(|SnapshotId { index, term }| EntryId { term, index });
+        .map(SnapshotId::last_entry);
     expected.summary.last_entry = expected.summary.last_entry.max(named);
     Ok(Some(
         log.remains
@@ -415,9 +415,7 @@ impl Remains {
         if let Some(history) = history {
             self.keep_only(history);
         }
-        let snapshot = snapshot_id
-            .map(|SnapshotId { index, term }| EntryId { term, index })
-            .unwrap_or_default();
+        let snapshot = snapshot_id.map(SnapshotId::last_entry).unwrap_or_default();
         let end = last_entry
             .filter(|last| last.index > snapshot.index && last.term >= snapshot.term)
             .unwrap_or(snapshot);

@@ -15,6 +15,7 @@ use super::receipt::Receipt;
 use super::repair::{is_torn, newest_marked, written_length};
 use super::stored_entry::LogTag;
 use super::{HARD_STATE_KEY, group_of};
+use crate::snapshot_files::SnapshotId;
 use crate::snapshot_files::parity::BLOCK;
 
 /// A record or a hole.
@@ -92,10 +93,9 @@ fn advances(group: GroupId, item: &Item, receipt: &Receipt) -> bool {
             .ok()
             .map(|state| (state.term, state.vote != raft::INVALID_ID, state.commit))
     };
-    let end = known.last_entry.max(known.snapshot_id.map(|id| EntryId {
-        term: id.term,
-        index: id.index,
-    }));
+    let end = known
+        .last_entry
+        .max(known.snapshot_id.map(SnapshotId::last_entry));
     match item {
         Item::Entries(entries) => entries.last().is_some_and(|last| {
             let is_foreign = receipt

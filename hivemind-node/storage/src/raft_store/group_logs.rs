@@ -179,6 +179,7 @@ impl GroupLogs {
     /// Why the logs still cannot be used.
     pub fn reopen(&self) -> Result<BTreeMap<GroupId, RecoveredRaftLog>, String> {
         let path = self.folder.path();
+        let disk_full = || OpenError::DiskFull { path: path.into() }.cause();
         let folders = RaftFolders::Others(path.to_path_buf());
         let mut logs = self.logs.lock();
         logs.is_reopened = false;
@@ -186,10 +187,7 @@ impl GroupLogs {
         logs.error
             .get_or_insert_with(|| "the logs are closed".into());
         if !logs.budget.allows_opening() {
-            return Err(OpenError::DiskFull {
-                path: path.to_path_buf(),
-            }
-            .cause());
+            return Err(disk_full());
         }
         logs.store.replace(RaftStore::without_log(folders.clone()));
         let (mut store, mut found) =
@@ -203,10 +201,7 @@ impl GroupLogs {
         }
         // This comes last, because opening frees the space of a torn record.
         if !has_space(path, 0).map_err(|error| OpenError::io(path, error).cause())? {
-            return Err(OpenError::DiskFull {
-                path: path.to_path_buf(),
-            }
-            .cause());
+            return Err(disk_full());
         }
         logs.store.replace(store);
         logs.is_reopened = true;

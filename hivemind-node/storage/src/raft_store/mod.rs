@@ -59,13 +59,8 @@ impl RaftStore {
                     .iter()
                     .any(|group| folders.is_for(*group) && has_snapshots(group)) =>
             {
-                return RaftStore::after_error(
-                    folders,
-                    LogError::Damaged {
-                        file: path,
-                        why: "the log is missing".into(),
-                    },
-                );
+                let damage = LogError::damaged(&path, "the log is missing");
+                return RaftStore::after_error(folders, damage);
             }
             Ok(None) => return Ok((RaftStore::without_log(folders), BTreeMap::new())),
             Err(error) => return RaftStore::after_error(folders, error),
@@ -233,10 +228,7 @@ impl RaftStore {
         group: GroupId,
         snapshot: &RaftSnapshot,
     ) -> Result<(), WriteError> {
-        let snapshot_id = SnapshotId {
-            index: snapshot.index,
-            term: snapshot.term,
-        };
+        let snapshot_id = SnapshotId::of(snapshot);
         let log = self.log(owner)?;
         if log
             .snapshot_id(group)
@@ -267,20 +259,14 @@ impl RaftStore {
     fn compact(&mut self, owner: LogOwner, group: GroupId, below: u64) -> Result<(), WriteError> {
         let may_erase = group != GroupId::CONTROL || self.check.is_suspect();
         let log = self.log(owner)?;
-        if log
-            .snapshot_id(group)
-            .is_none_or(|snapshot_id| below > snapshot_id.index + 1)
-        {
+        let covered = log.snapshot_id(group).map(|snapshot_id| snapshot_id.index);
+        if covered.is_none_or(|covered| below > covered + 1) {
             return Err(WriteError::InvalidWrite {
                 why: "no snapshot covers the entries to be removed",
             });
         }
         // A group keeps no covered entry if deleted values or damaged files must leave the disk.
-        if may_erase
-            && log
-                .snapshot_id(group)
-                .is_some_and(|snapshot_id| below > snapshot_id.index)
-        {
+        if may_erase && covered.is_some_and(|covered| below > covered) {
             log.erase_removed_entries()?;
         }
         log.compact(group, below)?;

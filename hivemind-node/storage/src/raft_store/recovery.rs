@@ -34,10 +34,7 @@ pub(crate) fn recover<F: FileSystem + 'static>(
 ) -> Result<RecoveredRaftLog, RecoveryError> {
     let found = snapshots.list().map_err(LogError::at(log.dir()))?;
     let (snapshot, mut unreadable) = newest_readable(log, &found);
-    let written = snapshot.as_ref().map(|snapshot| SnapshotId {
-        index: snapshot.index,
-        term: snapshot.term,
-    });
+    let written = snapshot.as_ref().map(SnapshotId::of);
     let unread = content
         .snapshot_id
         .filter(|snapshot_id| written.is_none_or(|written| written.index < snapshot_id.index));
@@ -50,11 +47,7 @@ pub(crate) fn recover<F: FileSystem + 'static>(
             Some(error @ LogError::Io { .. }) => return Err(error.into()),
         };
         let why = format!("{why}, and the log does not have the entries before it");
-        return Err(LogError::Damaged {
-            file: snapshots.path(snapshot_id),
-            why,
-        }
-        .into());
+        return Err(LogError::damaged(&snapshots.path(snapshot_id), why).into());
     }
     let LogContent {
         hard_state,
@@ -92,11 +85,7 @@ pub(crate) fn recover<F: FileSystem + 'static>(
             Ok(recovered)
         }
         (Some(_), Some(error @ LogError::Io { .. })) => Err(error.into()),
-        (Some(why), _) => Err(LogError::Damaged {
-            file: log.dir().to_path_buf(),
-            why,
-        }
-        .into()),
+        (Some(why), _) => Err(LogError::damaged(log.dir(), why).into()),
     }
 }
 
@@ -169,9 +158,5 @@ fn commit_index(hard_state: Option<&Bytes>) -> Option<u64> {
     let Some(bytes) = hard_state else {
         return Some(0);
     };
-    let mut hard_state = HardState::default();
-    hard_state
-        .merge_from_bytes(bytes)
-        .ok()
-        .map(|()| hard_state.commit)
+    Some(HardState::parse_from_bytes(bytes).ok()?.commit)
 }

@@ -59,7 +59,7 @@ pub(super) fn run_in_background(job: Job) {
 #[derive(Clone, Debug)]
 pub struct RecordFiles(Arc<Folder>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Folder {
     path: PathBuf,
     files: Mutex<BTreeMap<FileId, Arc<RecordFile>>>,
@@ -150,17 +150,11 @@ pub(super) fn parse_name(name: &str) -> Option<FileId> {
 impl RecordFiles {
     /// Lists the files, and removes unfinished ones. The directory is created with the first file.
     pub(super) fn open(data_folder: &Path, budget: DiskBudget) -> Result<Self, OpenError> {
-        let path = data_folder.join(FOLDER);
-        let free_space = AtomicI64::new(i64::MAX / 2);
         let folder = Folder {
-            path,
-            files: Mutex::default(),
-            changing: Mutex::default(),
-            is_closed: AtomicBool::new(false),
-            free_space,
+            path: data_folder.join(FOLDER),
+            free_space: AtomicI64::new(i64::MAX / 2),
             budget,
-            damaged: Arc::default(),
-            cache: Arc::default(),
+            ..Folder::default()
         };
         for name in if folder.path.exists() {
             data_folder::file_names(&folder.path)?

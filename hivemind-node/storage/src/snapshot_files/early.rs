@@ -37,10 +37,7 @@ impl EarlySnapshot {
         owner: LogOwner,
         snapshot: &RaftSnapshot,
     ) -> io::Result<Self> {
-        let target = files.path(SnapshotId {
-            index: snapshot.index,
-            term: snapshot.term,
-        });
+        let target = files.path(SnapshotId::of(snapshot));
         let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
         let temporary = target.with_extension(format!(
             "{}-{number}{}",

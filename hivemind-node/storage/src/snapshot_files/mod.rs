@@ -14,6 +14,7 @@ use std::{fs, io};
 use bytes::Bytes;
 use hivemind_base::atomic_file;
 use hivemind_base::atomic_file::open_patiently;
+use hivemind_core::EntryId;
 use hivemind_core::ids::{ClusterId, NodeId};
 use hivemind_core::storage::RaftSnapshot;
 use hivemind_core::wire::codec;
@@ -45,6 +46,20 @@ pub(super) struct LogOwner {
 pub(super) struct SnapshotId {
     pub(super) index: u64,
     pub(super) term: u64,
+}
+
+impl SnapshotId {
+    pub(super) fn of(snapshot: &RaftSnapshot) -> Self {
+        SnapshotId {
+            index: snapshot.index,
+            term: snapshot.term,
+        }
+    }
+
+    pub(super) fn last_entry(self) -> EntryId {
+        let SnapshotId { index, term } = self;
+        EntryId { term, index }
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -110,26 +125,14 @@ impl SnapshotFiles {
 
     /// Writes a snapshot durably. Keeps the existing ones.
     pub(super) fn write(&self, owner: LogOwner, snapshot: &RaftSnapshot) -> Result<(), WriteError> {
-        let id = SnapshotId {
-            index: snapshot.index,
-            term: snapshot.term,
-        };
-        let path = self.path(id);
+        let path = self.path(SnapshotId::of(snapshot));
         let beginning = beginning(owner, snapshot);
         let parity = Parity::of(&beginning, &snapshot.bytes);
         // The parity goes first, so that it never restores a former snapshot with the same name.
-        self.create_folder()
+        data_folder::create_durably(&self.dir)
             .and_then(|()| atomic_file::replace(&parity_path(&path), &parity.encode()))
             .and_then(|()| atomic_file::replace_with_parts(&path, &[&beginning, &snapshot.bytes]))
             .map_err(|error| WriteError::io(&path, error))
-    }
-
-    fn create_folder(&self) -> io::Result<()> {
-        if self.dir.is_dir() {
-            return Ok(());
-        }
-        data_folder::create_private(&self.dir)?;
-        atomic_file::sync_parent(&self.dir)
     }
 
     /// Removes the snapshots from which a log that begins at this index cannot continue. An
@@ -186,10 +189,7 @@ impl SnapshotFiles {
 pub(super) fn beginning(owner: LogOwner, snapshot: &RaftSnapshot) -> Vec<u8> {
     let header = codec::encode(&SnapshotHeader {
         owner,
-        id: SnapshotId {
-            index: snapshot.index,
-            term: snapshot.term,
-        },
+        id: SnapshotId::of(snapshot),
     });
     [
         checksummed_file::encode_head(FileKind::Snapshot, &[&header, &snapshot.bytes]),
@@ -277,10 +277,7 @@ fn read_as_it_is(found: &SnapshotFile) -> Result<FileContent, LogError> {
     let failed = LogError::at(&found.path);
     decode(&fs::read(&found.path).map_err(failed)?.into(), found).map_err(|error| match error {
         FileFormatError::Version(_) => failed(io::Error::other(error)),
-        _ => LogError::Damaged {
-            file: found.path.clone(),
-            why: error.to_string(),
-        },
+        _ => LogError::damaged(&found.path, error.to_string()),
     })
 }
 
