@@ -5,56 +5,40 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::answer::{Code, Outcome};
 
 /// The counters while the server runs.
-#[derive(Debug, Default)]
-pub(super) struct Counters {
-    answers: AtomicU64,
-    no_data: AtomicU64,
-    nx_domain: AtomicU64,
-    serv_fail: AtomicU64,
-    refused: AtomicU64,
-    form_err: AtomicU64,
-    not_imp: AtomicU64,
-    bad_vers: AtomicU64,
-    truncated: AtomicU64,
-    limited: AtomicU64,
-    malformed: AtomicU64,
-    unsent: AtomicU64,
-    connections_displaced: AtomicU64,
-    connections_dropped: AtomicU64,
-}
+pub(super) type Counters = Statistics<AtomicU64>;
 
-/// A copy of the counters. All values count from the start of the server.
+/// The counters of a server. All values count from the start of the server.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Statistics {
+pub struct Statistics<Count = u64> {
     /// Responses with records.
-    pub answers: u64,
+    pub answers: Count,
     /// Responses for existing names without records of the requested type.
-    pub no_data: u64,
+    pub no_data: Count,
     /// Responses for names that do not exist.
-    pub nx_domain: u64,
+    pub nx_domain: Count,
     /// SERVFAIL responses, because the zone was not complete.
-    pub serv_fail: u64,
+    pub serv_fail: Count,
     /// REFUSED responses, for names outside the zones and unsupported types.
-    pub refused: u64,
+    pub refused: Count,
     /// Responses to malformed queries.
-    pub form_err: u64,
+    pub form_err: Count,
     /// Responses to operations and query types that are not implemented.
-    pub not_imp: u64,
+    pub not_imp: Count,
     /// Responses to unknown EDNS versions.
-    pub bad_vers: u64,
+    pub bad_vers: Count,
     /// Truncated responses. They are also included in the counters above.
-    pub truncated: u64,
+    pub truncated: Count,
     /// Responses that were truncated because of the [rate limit](super::Server::limit_reflection).
-    pub limited: u64,
+    pub limited: Count,
     /// Packets that got no response: shorter than a header, or responses themselves.
-    pub malformed: u64,
+    pub malformed: Count,
     /// Responses that could not be sent.
-    pub unsent: u64,
+    pub unsent: Count,
     /// TCP connections that were closed to make room for new ones.
-    pub connections_displaced: u64,
+    pub connections_displaced: Count,
     /// TCP connections that were closed because the client was silent, too slow, or sent invalid
     /// data.
-    pub connections_dropped: u64,
+    pub connections_dropped: Count,
 }
 
 impl Counters {
@@ -80,22 +64,6 @@ impl Counters {
         increment(counter);
     }
 
-    pub(super) fn count_limited(&self) {
-        increment(&self.limited);
-    }
-
-    pub(super) fn count_unsent(&self) {
-        increment(&self.unsent);
-    }
-
-    pub(super) fn count_connection_displaced(&self) {
-        increment(&self.connections_displaced);
-    }
-
-    pub(super) fn count_connection_dropped(&self) {
-        increment(&self.connections_dropped);
-    }
-
     pub(super) fn read(&self) -> Statistics {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         Statistics {
@@ -117,6 +85,6 @@ impl Counters {
     }
 }
 
-fn increment(counter: &AtomicU64) {
+pub(super) fn increment(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }

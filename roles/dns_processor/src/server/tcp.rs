@@ -16,6 +16,7 @@ use tokio::task::{AbortHandle, Id, JoinSet};
 use tokio::time::{timeout, timeout_at};
 
 use super::Shared;
+use super::counters::increment;
 use super::query_context::QueryContext;
 use crate::answer::{Transport, answer_in_context};
 
@@ -52,7 +53,7 @@ pub(super) async fn serve(listener: &TcpListener, shared: &Arc<Shared>) {
                 Ok((stream, address)) => {
                     let client = source_network(address.ip());
                     if open_connections.evict_for(client) {
-                        shared.counters.count_connection_displaced();
+                        increment(&shared.counters.connections_displaced);
                     }
                     let last_activity = LastActivity::new(&open_connections.activity_counter);
                     // Not supervised: if it ends, the client connects again.
@@ -177,7 +178,7 @@ async fn connection(stream: TcpStream, last_activity: LastActivity, shared: Arc<
         }
         responses.clear();
     }
-    shared.counters.count_connection_dropped();
+    increment(&shared.counters.connections_dropped);
 }
 
 /// Reads the next message. Returns false if the client closed the connection, and an error if it is

@@ -11,6 +11,7 @@ use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::counters::increment;
 use super::query_context::{QueryContext, RecentClients, UdpClient};
 use super::reflection_limit::ReflectionLimiter;
 use super::send_batch::send_batch;
@@ -258,7 +259,7 @@ impl Responder {
         {
             self.bytes.truncate(start);
             outcome = answer(zone, message, Transport::LimitedUdp, &mut self.bytes);
-            shared.counters.count_limited();
+            increment(&shared.counters.limited);
         }
         shared.counters.count(outcome);
         let slot = start..self.bytes.len();
@@ -284,7 +285,7 @@ impl Responder {
                 let done = when_writable(socket, send).await.unwrap_or_else(|_| {
                     // The first response cannot be sent, for example to port 0. Skip it and send
                     // the others.
-                    shared.counters.count_unsent();
+                    increment(&shared.counters.unsent);
                     1
                 });
                 unsent = &unsent[done..];
