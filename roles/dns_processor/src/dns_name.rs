@@ -119,11 +119,10 @@ impl NameKey {
 
     /// Converts the key back to the name.
     pub(crate) fn name(&self) -> DnsName {
-        let mut wire = KeyBuf::default();
-        for label in labels(&self.0).collect::<Vec<_>>().into_iter().rev() {
-            wire.push(label);
-        }
-        DnsName([wire.as_slice(), &[0]].concat().into())
+        let mut parts: Vec<&[u8]> = labels(&self.0).collect();
+        parts.reverse();
+        parts.push(&[0]);
+        DnsName(parts.concat().into())
     }
 
     pub(crate) fn as_slice(&self) -> &[u8] {
@@ -150,15 +149,6 @@ pub(crate) struct KeyBuf {
     length: usize,
 }
 
-impl Default for KeyBuf {
-    fn default() -> Self {
-        KeyBuf {
-            octets: [0; MAX_NAME],
-            length: 0,
-        }
-    }
-}
-
 impl KeyBuf {
     /// The key of a valid, uncompressed name in any letter case.
     pub(crate) fn of_wire(wire: &[u8]) -> Self {
@@ -182,11 +172,6 @@ impl KeyBuf {
 
     pub(crate) fn as_slice(&self) -> &[u8] {
         &self.octets[..self.length]
-    }
-
-    fn push(&mut self, label: &[u8]) {
-        self.octets[self.length..self.length + label.len()].copy_from_slice(label);
-        self.length += label.len();
     }
 }
 

@@ -7,7 +7,7 @@ mod response;
 
 use std::net::IpAddr;
 
-use domain::base::iana::{Class, Rcode, Rtype};
+use domain::base::iana::{Class, Opcode, Rcode, Rtype};
 
 use crate::zone::Zone;
 pub(crate) use context::AnswerContext;
@@ -111,17 +111,14 @@ pub(crate) fn answer_in_context(
         Ok(query) => query,
         Err(ParseFailure::TooShort) => return Outcome::TooShort,
         Err(ParseFailure::Response) => return Outcome::NotAQuery,
-        Err(ParseFailure::Opcode(partial_query)) => {
-            response::write_error_response(&partial_query, Rcode::NOTIMP, out);
-            return Outcome::Responded {
-                code: Code::NotImp,
-                truncated: false,
+        Err(ParseFailure::Invalid(partial_query)) => {
+            let code = match partial_query.header.opcode() {
+                Opcode::QUERY => Code::FormErr,
+                _ => Code::NotImp,
             };
-        }
-        Err(ParseFailure::Malformed(partial_query)) => {
-            response::write_error_response(&partial_query, Rcode::FORMERR, out);
+            response::write_error_response(&partial_query, code.rcode(), out);
             return Outcome::Responded {
-                code: Code::FormErr,
+                code,
                 truncated: false,
             };
         }

@@ -82,10 +82,8 @@ pub(super) enum ParseFailure<'q> {
     /// The message is a response. It gets no response, otherwise two servers could answer each
     /// other forever.
     Response,
-    /// The operation is not QUERY.
-    Opcode(PartialQuery<'q>),
-    /// The header is valid, but the rest of the message is not.
-    Malformed(PartialQuery<'q>),
+    /// The operation is not QUERY, or the rest of the message is not valid.
+    Invalid(PartialQuery<'q>),
 }
 
 /// The readable parts of an invalid query. The error response repeats them.
@@ -127,15 +125,11 @@ pub(super) fn parse(message: &[u8]) -> Result<Query<'_>, ParseFailure<'_>> {
             edns,
         });
     }
-    let partial_query = PartialQuery {
+    Err(ParseFailure::Invalid(PartialQuery {
         header,
         question: only_question.map(|question| question.wire),
         edns,
-    };
-    match header.opcode() {
-        Opcode::QUERY => Err(ParseFailure::Malformed(partial_query)),
-        _ => Err(ParseFailure::Opcode(partial_query)),
-    }
+    }))
 }
 
 /// Parses all sections as far as possible. Returns `None` if they do not end with the message.
