@@ -108,8 +108,8 @@ pub fn create_beside_consul(
     let reflection_limit =
         settings.get("reflection_limit", |value| value.size(1 << 10, 1 << 30))?;
     let reflection_limit = u32::try_from(reflection_limit).unwrap_or(u32::MAX);
-    let last_valid = Arc::default();
-    let role = DnsProcessor::new(zones.clone()).with_last_valid(Arc::clone(&last_valid));
+    let role = DnsProcessor::new(zones.clone());
+    let last_valid = Arc::clone(&role.last_valid);
     let publishers = Arc::clone(&role.publishers);
     let (addresses, listen) = listen
         .into_iter()

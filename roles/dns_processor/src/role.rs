@@ -29,8 +29,9 @@ const HOST_ROLE: &str = "host";
 pub struct DnsProcessor {
     /// The zone before any config has arrived.
     initial_zone: Zone,
-    /// The last valid sections from before a restart, if there are any.
-    last_valid: Arc<OnceLock<Vec<LastValidSections>>>,
+    /// The last valid sections from before a restart, if there are any. They are set before the
+    /// node starts.
+    pub(crate) last_valid: Arc<OnceLock<Vec<LastValidSections>>>,
     pub(crate) publishers: Arc<ReloadedPublishers>,
 }
 
@@ -42,14 +43,6 @@ impl DnsProcessor {
             last_valid: Arc::default(),
             publishers: Arc::default(),
         }
-    }
-
-    /// Starts with the [last valid sections](crate::zone::LastValidSections) from before a restart.
-    /// They are set before the node starts.
-    #[cfg(feature = "io")]
-    #[must_use]
-    pub(crate) fn with_last_valid(self, last_valid: Arc<OnceLock<Vec<LastValidSections>>>) -> Self {
-        DnsProcessor { last_valid, ..self }
     }
 
     /// The zone before any config has arrived. It answers queries with SERVFAIL.
@@ -113,27 +106,19 @@ impl Role for DnsProcessor {
         } else {
             OrdSet::new()
         };
-        if Viewpoint::may_have_moved(view, changed) {
+        let nodes: Vec<NodeId> = if Viewpoint::may_have_moved(view, changed) {
             // Update the last zone instead of replacing it: it has the last valid sections of hosts
             // with invalid ones.
-            let removed: Vec<_> = last
-                .members()
-                .filter(|node| !is_present(view, *node))
-                .collect();
+            let removed = last.members().filter(|node| !is_present(view, *node));
             let mut nodes: Vec<_> = view.cluster_state.hosts().map(|host| host.node).collect();
             nodes.extend(view.registered.keys().filter(|node| node.is_outside()));
             nodes.extend(removed);
-            set_members(&mut edit, view, &voters, datacenters, nodes.into_iter());
+            nodes
         } else {
             let with_other_vote = voters.clone().symmetric_difference(last.voters().clone());
-            set_members(
-                &mut edit,
-                view,
-                &voters,
-                datacenters,
-                changed.nodes().chain(with_other_vote),
-            );
-        }
+            changed.nodes().chain(with_other_vote).collect()
+        };
+        set_members(&mut edit, view, &voters, datacenters, nodes.into_iter());
         edit.set_index(view.cluster_state.position().index.0);
         edit.set_complete(!view.condition.incomplete && !datacenters.awaits_own(view));
         edit.finish()
@@ -173,24 +158,10 @@ fn set_members(
             .configs
             .get(&node)
             .is_some_and(|signed| signed.config.node != node);
-        let dead_ports = PortProbes::dead_ports(view, node);
-        match RegistryHost::of(view, node)
-            .and_then(|registered| registered_host_of(view, node, registered))
-        {
-            Some((host, context)) => {
-                let datacenter = datacenters.of_host(view, node);
-                edit.set_host_with(
-                    node,
-                    Some(host),
-                    HostContext {
-                        has_old_results,
-                        dead_ports,
-                        voter,
-                        datacenter,
-                        ..context
-                    },
-                );
-            }
+        let registered = RegistryHost::of(view, node)
+            .and_then(|registered| registered_host_of(view, node, registered));
+        let (host, context) = match registered {
+            Some((host, context)) => (Some(host), context),
             None => {
                 let placement = view
                     .member(node)
@@ -202,21 +173,21 @@ fn set_members(
                 } else {
                     None
                 };
-                let datacenter = datacenters.of_host(view, node);
-                edit.set_host_with(
-                    node,
-                    host,
-                    HostContext {
-                        placement,
-                        has_old_results,
-                        dead_ports,
-                        voter,
-                        datacenter,
-                        ..HostContext::default()
-                    },
-                );
+                let context = HostContext {
+                    placement,
+                    ..HostContext::default()
+                };
+                (host, context)
             }
-        }
+        };
+        let context = HostContext {
+            has_old_results,
+            dead_ports: PortProbes::dead_ports(view, node),
+            voter,
+            datacenter: datacenters.of_host(view, node),
+            ..context
+        };
+        edit.set_host_with(node, host, context);
         edit.set_kept_instances(view, node);
         edit.set_server(node, server_of(view, node));
     }

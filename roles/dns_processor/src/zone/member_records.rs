@@ -236,14 +236,10 @@ pub(crate) fn dns_section_records(
 }
 
 fn parse_name(text: &str) -> Result<DnsName, RejectReason> {
-    DnsName::parse(text).map_err(|error| invalid_name(text, error))
-}
-
-fn invalid_name(text: &str, error: ParseNameError) -> RejectReason {
-    RejectReason::Name {
+    DnsName::parse(text).map_err(|error| RejectReason::Name {
         text: text.to_owned(),
         error,
-    }
+    })
 }
 
 fn dns_record_data(record: &DnsRecord) -> Result<Record, RejectReason> {
