@@ -630,7 +630,7 @@ fn the_data_of_a_record_must_fit_its_type() {
         (
             1,
             "dns[0].data[0]",
-            FileProblem::TxtTooLong {
+            FileProblem::TextTooLong {
                 size: 256,
                 max: 255
             }

@@ -36,14 +36,8 @@ pub(super) fn read(
         .into_iter()
         .filter(|key| *key != "checks")
         .collect();
-    for field in options.iter().filter_map(|key| table.optional(key)) {
-        field.error(
-            FileProblem::WrongKindOfCheck {
-                expected: "each table of `checks`, if it has tables",
-            },
-            errors,
-        );
-    }
+    let expected = "each table of `checks`, if it has tables";
+    health_check::refuse(table, options.iter().copied(), expected, errors);
     let known = [&options[..], &KEYS].concat();
     let mut checks: Vec<(CheckKey, CheckSpec)> = Vec::new();
     for (number, entry) in (1..).zip(list.entries(MAX_CHECKS, EXAMPLE, errors)) {

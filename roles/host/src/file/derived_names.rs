@@ -33,21 +33,14 @@ pub(crate) struct DerivedNames<'a> {
 /// Why a record conflicts with another record or a derived name. Records are identified by their
 /// index.
 pub(crate) enum RecordConflict {
-    /// The name belongs to another host, a service or a DNS server.
-    NameOfOthers,
+    /// Its message names no place of another record.
+    Problem(FileProblem),
     /// The record is the same as an earlier one.
     DuplicateOf(usize),
-    /// The record is a CNAME for its own name.
-    CnameLoop,
-    /// The record is a CNAME at a derived name, which already has the described data.
-    CnameAtDerivedName(&'static str),
     /// The record is a CNAME, and an earlier record has the same name.
     CnameAfterRecord(usize),
     /// An earlier record is a CNAME with the same name.
     RecordAfterCname(usize),
-    /// The record and an earlier one are MX records, and one of them says that the domain accepts
-    /// no mail (RFC 7505 section 3).
-    NullMxBesideOthers,
 }
 
 impl<'a> DerivedNames<'a> {
@@ -69,14 +62,6 @@ impl<'a> DerivedNames<'a> {
     /// The name that has the host's addresses.
     pub(crate) fn host_name(&self) -> &str {
         &self.host_name
-    }
-
-    /// The problem of a record at a name that belongs to others.
-    pub(crate) fn name_of_others(&self, name: String) -> FileProblem {
-        FileProblem::NameOfOthers {
-            name,
-            own_name: self.host_name.clone(),
-        }
     }
 
     /// Finds records at names of others, duplicate records, and CNAMEs at names that have other
@@ -107,8 +92,11 @@ impl<'a> DerivedNames<'a> {
         earlier: &[usize],
         records: &[&DnsRecord],
     ) -> Option<RecordConflict> {
-        if dns_names::belongs_to_others(name, self.cluster_zone, self.host) {
-            return Some(RecordConflict::NameOfOthers);
+        let problem = |problem| Some(RecordConflict::Problem(problem));
+        let name = name.to_owned();
+        if dns_names::belongs_to_others(&name, self.cluster_zone, self.host) {
+            let own_name = self.host_name.clone();
+            return problem(FileProblem::NameOfOthers { name, own_name });
         }
         let data = &records[index].data;
         if let Some(same) = earlier.iter().find(|other| records[**other].data == *data) {
@@ -121,14 +109,20 @@ impl<'a> DerivedNames<'a> {
             .map(|other| &records[*other].data)
             .filter(|other| matches!(other, RecordData::Mx { .. }));
         match data {
+            // One of them says that the domain accepts no mail (RFC 7505 section 3).
             RecordData::Mx { .. }
                 if other_mx.any(|other| is_null_mx(other) || is_null_mx(data)) =>
             {
-                Some(RecordConflict::NullMxBesideOthers)
+                problem(FileProblem::NullMxBesideOthers { name })
             }
-            RecordData::Cname(target) if target == name => Some(RecordConflict::CnameLoop),
-            RecordData::Cname(_) => match (self.names.get(name), earlier.first()) {
-                (Some(what), _) => Some(RecordConflict::CnameAtDerivedName(what)),
+            RecordData::Cname(target) if *target == name => {
+                problem(FileProblem::CnameLoop { name })
+            }
+            RecordData::Cname(_) => match (self.names.get(&name), earlier.first()) {
+                (Some(what), _) => problem(FileProblem::CnameConflict {
+                    name,
+                    other: (*what).to_owned(),
+                }),
                 (None, Some(other)) => Some(RecordConflict::CnameAfterRecord(*other)),
                 (None, None) => None,
             },

@@ -94,19 +94,15 @@ pub(crate) fn check_conflicts(
             offset,
             key,
         } = &entries[index];
-        let name = record.name.clone();
         let cname_conflict = |other| FileProblem::CnameConflict {
-            name: name.clone(),
+            name: record.name.clone(),
             other,
         };
         let problem = match conflict {
-            RecordConflict::NameOfOthers => derived_names.name_of_others(name),
+            RecordConflict::Problem(problem) => problem,
             RecordConflict::DuplicateOf(first) => FileProblem::DuplicateRecord {
                 line: line_and_column(text, entries[first].offset).0,
             },
-            RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
-            RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
-            RecordConflict::CnameAtDerivedName(what) => cname_conflict(what.to_owned()),
             RecordConflict::CnameAfterRecord(other) => cname_conflict(describe(records[other])),
             RecordConflict::RecordAfterCname(_) => cname_conflict(describe(record)),
         };
@@ -312,7 +308,8 @@ fn read_txt(field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
             let entries = field.entries(MAX_TXT_DATA, TXT_EXAMPLE, errors);
             let strings = entries
                 .iter()
-                .filter_map(|entry| read_txt_string(entry, errors))
+                .filter_map(|entry| entry.text(MAX_TXT_STRING, TXT_EXAMPLE, errors))
+                .map(String::into_bytes)
                 .collect();
             if errors.len() > errors_before {
                 return None;
@@ -327,7 +324,7 @@ fn read_txt(field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
     let size = strings.iter().map(|string| string.len() + 1).sum();
     if size > MAX_TXT_DATA {
         field.error(
-            FileProblem::TxtTooLong {
+            FileProblem::TextTooLong {
                 size,
                 max: MAX_TXT_DATA,
             },
@@ -341,19 +338,4 @@ fn read_txt(field: &Field<'_>, errors: &mut ErrorList) -> Option<RecordData> {
     } else {
         strings
     }))
-}
-
-fn read_txt_string(entry: &Field<'_>, errors: &mut ErrorList) -> Option<Vec<u8>> {
-    let text = entry.string(TXT_EXAMPLE, errors)?.as_bytes();
-    if text.len() > MAX_TXT_STRING {
-        entry.error(
-            FileProblem::TxtTooLong {
-                size: text.len(),
-                max: MAX_TXT_STRING,
-            },
-            errors,
-        );
-        return None;
-    }
-    Some(text.to_vec())
 }

@@ -209,7 +209,7 @@ pub enum FileProblem {
     /// A number of a service or its health check is out of range.
     #[error("{number} is out of range; choose {min} to {max}")]
     OutOfRange { number: String, min: u32, max: u32 },
-    /// A text of a health check is too long.
+    /// A text of a health check or of a TXT record is too long.
     #[error("the text has {size} bytes; the maximum is {max}; shorten it")]
     TextTooLong { size: usize, max: usize },
     /// The value is not one of the known ones.
@@ -252,9 +252,6 @@ pub enum FileProblem {
         data: String,
         example: &'static str,
     },
-    /// A TXT record, or one of its strings, is too long.
-    #[error("the text has {size} bytes; the maximum is {max}; shorten it")]
-    TxtTooLong { size: usize, max: usize },
     /// The time to live exceeds 31 bits (RFC 2181 section 8), or is negative.
     #[error("ttl {ttl} is out of range; choose 0 to 2147483647 seconds")]
     InvalidTtl { ttl: String },

@@ -157,7 +157,7 @@ fn out_of_range(max: u32) -> impl FnOnce(String) -> FileProblem {
 }
 
 /// Adds an error for each of these keys that the table has.
-fn refuse(
+pub(super) fn refuse(
     table: &TableReader<'_>,
     keys: impl IntoIterator<Item = &'static str>,
     expected: &'static str,

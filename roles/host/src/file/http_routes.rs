@@ -216,29 +216,19 @@ fn read_route(table: &TableReader<'_>, errors: &mut ErrorList) -> Option<HttpRou
         }),
         headers.map(|headers| HttpRoute { headers, ..valid() }),
     ];
-    let checked = parts.map(|part| {
+    let [names, path, service, certificate, headers] = parts.map(|part| {
         let part = part?;
         part.check_limits()
             .map_err(|problem| table.error(key_of(&problem), problem, errors))
             .ok()
             .map(|()| part)
     });
-    let [
-        Some(names),
-        Some(path),
-        Some(service),
-        Some(certificate),
-        Some(headers),
-    ] = checked
-    else {
-        return None;
-    };
     Some(HttpRoute {
-        names: names.names,
-        path: path.path,
-        service: service.service,
-        certificate: certificate.certificate,
-        headers: headers.headers,
+        names: names?.names,
+        path: path?.path,
+        service: service?.service,
+        certificate: certificate?.certificate,
+        headers: headers?.headers,
     })
 }
 

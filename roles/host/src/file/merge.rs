@@ -133,15 +133,9 @@ pub(crate) fn merge(
         let name = records[index].name.clone();
         let location = |other: usize| origins[other].0.location(origins[other].2);
         let problem = match conflict {
-            RecordConflict::NameOfOthers => derived_names.name_of_others(name),
+            RecordConflict::Problem(problem) => problem,
             RecordConflict::DuplicateOf(other) => FileProblem::DuplicateRecordInOtherFile {
                 location: location(other),
-            },
-            RecordConflict::CnameLoop => FileProblem::CnameLoop { name },
-            RecordConflict::NullMxBesideOthers => FileProblem::NullMxBesideOthers { name },
-            RecordConflict::CnameAtDerivedName(what) => FileProblem::CnameConflict {
-                name,
-                other: what.to_owned(),
             },
             RecordConflict::CnameAfterRecord(other) | RecordConflict::RecordAfterCname(other) => {
                 FileProblem::CnameConflictInOtherFile {

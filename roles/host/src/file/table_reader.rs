@@ -54,35 +54,22 @@ impl<'a> TableReader<'a> {
         } in entries(table, known)
         {
             let key = reader.key(&name);
-            match spelling {
-                Ok(()) => {}
+            let problem = match spelling {
+                Ok(()) => continue,
                 Err(Some(suggestion)) => {
-                    reader.misspelled.push((
-                        suggestion,
-                        Field {
-                            value: value.get_ref(),
-                            offset: value.span().start,
-                            key: key.clone(),
-                        },
-                    ));
-                    errors.add(
-                        offset,
-                        key,
-                        FileProblem::MisspelledKey {
-                            key: name,
-                            suggestion,
-                        },
-                    );
-                }
-                Err(None) => errors.add(
-                    offset,
-                    key,
-                    FileProblem::UnknownKey {
+                    let field = Field::new(value, key.clone());
+                    reader.misspelled.push((suggestion, field));
+                    FileProblem::MisspelledKey {
                         key: name,
-                        known: quoted_list(known),
-                    },
-                ),
-            }
+                        suggestion,
+                    }
+                }
+                Err(None) => FileProblem::UnknownKey {
+                    key: name,
+                    known: quoted_list(known),
+                },
+            };
+            errors.add(offset, key, problem);
         }
         reader
     }
@@ -119,11 +106,7 @@ impl<'a> TableReader<'a> {
                 .find(|(meant, _)| *meant == name)
                 .map(|(_, field)| field.clone());
         };
-        Some(Field {
-            value: value.get_ref(),
-            offset: value.span().start,
-            key: self.key(name),
-        })
+        Some(Field::new(value, self.key(name)))
     }
 
     /// The value of a required key. Adds an error if it is missing.
@@ -152,6 +135,14 @@ fn quoted_list(known: &[&str]) -> String {
 
 /// The methods add an error and return nothing if the value has another type.
 impl<'a> Field<'a> {
+    fn new(value: &'a Spanned<DeValue<'a>>, key: String) -> Self {
+        Field {
+            value: value.get_ref(),
+            offset: value.span().start,
+            key,
+        }
+    }
+
     /// Adds an error for this value.
     pub(crate) fn error(&self, problem: impl Into<FileProblem>, errors: &mut ErrorList) {
         errors.add(self.offset, self.key.clone(), problem.into());
@@ -209,11 +200,7 @@ impl<'a> Field<'a> {
             return Vec::new();
         };
         let pairs = table.iter().map(|(name, value)| {
-            let field = Field {
-                value: value.get_ref(),
-                offset: value.span().start,
-                key: key_path(&self.key, name.get_ref()),
-            };
+            let field = Field::new(value, key_path(&self.key, name.get_ref()));
             (name.get_ref().to_string(), field)
         });
         pairs.collect()
@@ -307,12 +294,11 @@ impl<'a> Field<'a> {
             );
             return Vec::new();
         }
-        let field = |(index, value): (usize, &'a Spanned<DeValue<'a>>)| Field {
-            value: value.get_ref(),
-            offset: value.span().start,
-            key: format!("{}[{index}]", self.key),
-        };
-        array.iter().enumerate().map(field).collect()
+        array
+            .iter()
+            .enumerate()
+            .map(|(index, value)| Field::new(value, format!("{}[{index}]", self.key)))
+            .collect()
     }
 
     /// The value as a table with the keys `known`.
