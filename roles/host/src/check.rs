@@ -88,12 +88,7 @@ fn read_all(paths: &[PathBuf]) -> (BTreeMap<PathBuf, FileContent>, Vec<HostFileE
             }
             Ok(files) => contents.extend(files.into_iter().map(|file| (file.clone(), read(&file)))),
             Err(error) => {
-                contents.insert(
-                    path.clone(),
-                    FileContent::Unreadable {
-                        reason: error.to_string(),
-                    },
-                );
+                contents.insert(path.clone(), error.into());
             }
         }
     }
@@ -122,7 +117,5 @@ pub fn host_of_file(path: &Path) -> Option<NodeName> {
 
 fn read(path: &Path) -> FileContent {
     let content = fs::metadata(path).and_then(|metadata| scan::read(path, &metadata));
-    content.unwrap_or_else(|error| FileContent::Unreadable {
-        reason: error.to_string(),
-    })
+    content.unwrap_or_else(FileContent::from)
 }

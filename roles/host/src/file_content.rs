@@ -1,5 +1,6 @@
 //! The content of a host file as it was read, and which files are host files.
 
+use std::io;
 use std::path::Path;
 
 use crate::file::{FileProblem, HostFileError, MAX_FILE};
@@ -19,6 +20,14 @@ pub enum FileContent {
         /// The error of the operating system.
         reason: String,
     },
+}
+
+impl From<io::Error> for FileContent {
+    fn from(error: io::Error) -> Self {
+        FileContent::Unreadable {
+            reason: error.to_string(),
+        }
+    }
 }
 
 impl FileContent {

@@ -4,9 +4,7 @@
 //! published version stays, also after a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
-#[cfg(feature = "io")]
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 #[cfg(feature = "io")]
 use hivemind_sections::catalog::ServiceKey;
@@ -97,10 +95,7 @@ impl MergedHost {
         self.dry_run = None;
         self.files.retain(|path, _| !removed.contains(path));
         for (path, content) in read {
-            let parsed = content
-                .bytes(&path)
-                .and_then(|bytes| ParsedFile::parse(&path, bytes, &self.name, &self.rules));
-            self.files.insert(path, parsed);
+            self.add_file(&path, &content);
         }
         self.activate(self.merge())
     }
@@ -167,8 +162,7 @@ impl MergedHost {
         self.files.get(path).is_some_and(Result::is_err)
     }
 
-    /// Adds a file from outside the directory. The next update merges it with the others.
-    #[cfg(feature = "io")]
+    /// Adds a file, also from outside the directory. The next update merges it with the others.
     pub(crate) fn add_file(&mut self, path: &Path, content: &FileContent) {
         self.dry_run = None;
         let parsed = content

@@ -4,12 +4,12 @@
 //! other files have them already.
 
 use std::error::Error;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
-use hivemind_base::atomic_file::sync_parent;
+use hivemind_base::atomic_file;
 use hivemind_sections::ServiceRequestError;
 use hivemind_sections::catalog::CheckKey;
 use serde::{Deserialize, Serialize};
@@ -59,32 +59,16 @@ impl Journal {
     /// The error is a problem for the operator.
     pub(super) fn open(folder: &Path) -> Result<(Journal, Vec<Addition>), String> {
         let path = folder.join(JOURNAL_FILE);
-        let additions = match fs::read(&path) {
-            Ok(bytes) => parse(&bytes),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Ok((
-                    Journal {
-                        path,
-                        may_exist: false,
-                    },
-                    Vec::new(),
-                ));
-            }
-            Err(error) => Err(error.into()),
-        };
-        match additions {
-            Ok(additions) => Ok((
-                Journal {
-                    path,
-                    may_exist: true,
-                },
-                additions,
-            )),
-            Err(error) => Err(format!(
+        let damage = |error: &dyn Error| {
+            format!(
                 "cannot read the services in {}: {error}; correct it or move it aside, and restart the daemon",
                 path.display()
-            )),
-        }
+            )
+        };
+        let content = atomic_file::read(&path).map_err(|error| damage(&error))?;
+        let may_exist = content.is_some();
+        let additions = parse(&content.unwrap_or_default()).map_err(|error| damage(&*error))?;
+        Ok((Journal { path, may_exist }, additions))
     }
 
     pub(super) fn may_exist(&self) -> bool {
@@ -106,7 +90,10 @@ impl Journal {
                 .open(&path)?;
             file.write_all(&line)?;
             file.sync_data()?;
-            if is_new { sync_parent(&path) } else { Ok(()) }
+            if is_new {
+                atomic_file::sync_parent(&path)?;
+            }
+            Ok(())
         };
         spawn_blocking(append).await?
     }

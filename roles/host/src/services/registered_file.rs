@@ -105,9 +105,7 @@ impl RegisteredFile {
         match fs::read(&self.0) {
             Ok(bytes) => Some(FileContent::Bytes(bytes)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => Some(FileContent::Unreadable {
-                reason: error.to_string(),
-            }),
+            Err(error) => Some(error.into()),
         }
     }
 

@@ -26,7 +26,6 @@ use self::pending_changes::{PendingChanges, Saved, SharedPendingChanges};
 use self::scan::{FilesToRead, Scan, Scanner};
 use self::symlinks::Symlinks;
 use crate::file::{FileProblem, HostFileError, HostFileRules};
-use crate::file_content::is_host_file;
 use crate::folder_change::FolderUpdate;
 use crate::host_set::HostSet;
 use crate::merged_files::MergedHost;
@@ -128,7 +127,7 @@ impl FolderWatch {
         if must_exist {
             std::fs::read_dir(&folder).map_err(folder_error)?;
         }
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         let (errors, inotify_error) = watch::channel(None);
         let mut watched = WatchedFolder {
             path: folder.clone(),
@@ -253,11 +252,10 @@ enum Hosts {
 }
 
 impl Hosts {
-    fn update(&mut self, mut scan: Scan) -> FolderUpdate {
-        scan.read.retain(|path, _| is_host_file(path));
+    fn update(&mut self, scan: Scan) -> FolderUpdate {
         match self {
-            Hosts::Separate(hosts) => hosts.update_all(scan.read, &scan.removed),
-            Hosts::Merged(host) => host.update_all(scan.read, &scan.removed),
+            Hosts::Separate(hosts) => hosts.update(scan.read, &scan.removed),
+            Hosts::Merged(host) => host.update(scan.read, &scan.removed),
         }
     }
 }
@@ -388,9 +386,13 @@ impl WatchedFolder {
     fn watch(&mut self) -> notify::Result<()> {
         let watcher = match &mut self.watcher {
             Some(watcher) => watcher,
-            None => self
-                .watcher
-                .insert(create_watcher(&self.path, self.pending.clone())?),
+            None => {
+                let pending = self.pending.clone();
+                let folder = self.path.clone();
+                let watcher =
+                    notify::recommended_watcher(move |event| pending.add(event, &folder))?;
+                self.watcher.insert(watcher)
+            }
         };
         watch_folder(watcher, &self.path)
     }
@@ -452,14 +454,6 @@ impl WatchedFolder {
         };
         (!change.is_empty()).then_some(change)
     }
-}
-
-fn create_watcher(
-    folder: &Path,
-    pending: SharedPendingChanges,
-) -> notify::Result<RecommendedWatcher> {
-    let folder = folder.to_owned();
-    notify::recommended_watcher(move |event| pending.add(event, &folder))
 }
 
 /// Watches the directory, and its parent if permitted. The parent reports when the directory is

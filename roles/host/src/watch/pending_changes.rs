@@ -37,7 +37,7 @@ pub(super) enum Saved {
 
 /// Pending changes, shared by the thread of the watcher and the task that handles them. Clones
 /// share the same changes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct SharedPendingChanges {
     changes: Arc<Mutex<PendingChanges>>,
     added: Arc<Notify>,
@@ -47,15 +47,6 @@ pub(super) struct SharedPendingChanges {
 }
 
 impl SharedPendingChanges {
-    pub(super) fn new() -> Self {
-        SharedPendingChanges {
-            changes: Arc::new(Mutex::new(PendingChanges::none())),
-            added: Arc::new(Notify::new()),
-            symlinks: Arc::default(),
-            saved: Arc::default(),
-        }
-    }
-
     /// Waits for a change. Returns at once if there was one since the last call.
     pub(super) async fn wait(&self) {
         self.added.notified().await;
@@ -76,8 +67,7 @@ impl SharedPendingChanges {
 
     /// Removes and returns the pending changes.
     pub(super) fn take(&self) -> PendingChanges {
-        let mut changes = self.changes.lock();
-        std::mem::replace(&mut changes, PendingChanges::none())
+        std::mem::take(&mut *self.changes.lock())
     }
 
     /// Replaces the symbolic links whose targets count as changes of the directory. Returns the
@@ -107,14 +97,16 @@ impl SharedPendingChanges {
     }
 }
 
-impl PendingChanges {
-    fn none() -> Self {
+impl Default for PendingChanges {
+    fn default() -> Self {
         PendingChanges {
             files: FilesToRead::Changed(BTreeSet::new()),
             is_folder_replaced: false,
         }
     }
+}
 
+impl PendingChanges {
     fn set_all(&mut self) -> bool {
         *self = PendingChanges {
             files: FilesToRead::All,
@@ -185,7 +177,7 @@ mod tests {
 
     #[test]
     fn all_files_are_read_after_an_overflow_of_the_kernel_queue() {
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         pending.add(created("/srv/hosts.d/web1.toml"), Path::new(FOLDER));
         pending.add(
             Ok(Event::new(EventKind::Other).set_flag(Flag::Rescan)),
@@ -199,14 +191,14 @@ mod tests {
                 is_folder_replaced: true
             }
         );
-        assert_eq!(pending.take(), PendingChanges::none());
+        assert_eq!(pending.take(), PendingChanges::default());
     }
 
     #[test]
     fn a_file_counts_as_saved_only_if_it_is_closed_and_no_other_has_changed() {
         let closed = EventKind::Access(AccessKind::Close(AccessMode::Write));
         let renamed = |mode| EventKind::Modify(ModifyKind::Name(mode));
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         for (kind, name, saved) in [
             (renamed(RenameMode::From), "web.toml", None),
             (renamed(RenameMode::To), "web.toml~", None),
@@ -223,7 +215,7 @@ mod tests {
 
     #[test]
     fn all_files_are_read_if_too_many_changed() {
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         (0..=MAX_FILES).for_each(|number| {
             pending.add(
                 created(&format!("{FOLDER}/{number}.toml")),
@@ -241,17 +233,17 @@ mod tests {
 
     #[test]
     fn files_beside_the_folder_and_read_accesses_are_ignored() {
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         pending.add(created("/srv/other.toml"), Path::new(FOLDER));
         let opened = Event::new(EventKind::Access(AccessKind::Open(AccessMode::Any)))
             .add_path("/srv/hosts.d/web1.toml".into());
         pending.add(Ok(opened), Path::new(FOLDER));
-        assert_eq!(pending.take(), PendingChanges::none());
+        assert_eq!(pending.take(), PendingChanges::default());
     }
 
     #[test]
     fn a_new_folder_is_distinguished_from_a_new_file() {
-        let pending = SharedPendingChanges::new();
+        let pending = SharedPendingChanges::default();
         pending.add(created(FOLDER), Path::new(FOLDER));
         assert_eq!(
             pending.take(),

@@ -95,7 +95,7 @@ impl Scanner {
             Ok(metadata) if metadata.is_dir() => return FileScan::Absent,
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return FileScan::Absent,
-            Err(error) => return FileScan::Read(None, unreadable(&error)),
+            Err(error) => return FileScan::Read(None, error.into()),
         };
         let signature = signature(&metadata);
         let must_read = match files {
@@ -108,7 +108,7 @@ impl Scanner {
         match read(path, &metadata) {
             Ok(content) => FileScan::Read(Some(signature), content),
             Err(error) if error.kind() == io::ErrorKind::NotFound => FileScan::Absent,
-            Err(error) => FileScan::Read(None, unreadable(&error)),
+            Err(error) => FileScan::Read(None, error.into()),
         }
     }
 }
@@ -118,12 +118,6 @@ enum FileScan {
     Absent,
     Unchanged,
     Read(Option<Signature>, FileContent),
-}
-
-fn unreadable(error: &io::Error) -> FileContent {
-    FileContent::Unreadable {
-        reason: error.to_string(),
-    }
 }
 
 /// Reads a file, but at most one byte more than [`MAX_FILE`]. Never opens a pipe or device, which

@@ -30,18 +30,15 @@ impl Symlinks {
     /// The directory cannot be listed.
     pub(super) fn of(folder: &Path) -> io::Result<Symlinks> {
         let mut symlinks = Symlinks::default();
-        let paths = FolderPaths {
-            watched: folder,
-            real: fs::canonicalize(folder)?,
-        };
+        let real = fs::canonicalize(folder)?;
         for entry in fs::read_dir(folder)? {
             let entry = entry?;
             let file = folder.join(entry.file_name());
             if !is_host_file(&file) || !entry.file_type()?.is_symlink() {
                 continue;
             }
-            for path in follow(&paths.real, entry.file_name()) {
-                symlinks.add(paths.as_in_events(path), &file, folder);
+            for path in follow(&real, entry.file_name()) {
+                symlinks.add(as_in_events(path, folder, &real), &file, folder);
             }
         }
         Ok(symlinks)
@@ -75,30 +72,22 @@ impl Symlinks {
     }
 }
 
-/// The two paths of the watched directory. Events use the path that the watch was created with,
-/// also if a link leads back into the directory by its real path.
-struct FolderPaths<'a> {
-    watched: &'a Path,
-    real: PathBuf,
-}
-
-impl FolderPaths<'_> {
-    /// Converts a real path to the path that events have.
-    fn as_in_events(&self, path: PathBuf) -> PathBuf {
-        let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
-            return path;
-        };
-        if parent == self.real {
-            return self.watched.join(name);
+/// Converts a real path to the path that events have. These use the path that the watch was
+/// created with, `watched`, also if a link leads back into the directory by its `real` path.
+fn as_in_events(path: PathBuf, watched: &Path, real: &Path) -> PathBuf {
+    let (Some(parent), Some(name)) = (path.parent(), path.file_name()) else {
+        return path;
+    };
+    if parent == real {
+        return watched.join(name);
+    }
+    match watched.parent() {
+        Some(watched_parent)
+            if fs::canonicalize(watched_parent).is_ok_and(|real| real == parent) =>
+        {
+            watched_parent.join(name)
         }
-        match self.watched.parent() {
-            Some(watched_parent)
-                if fs::canonicalize(watched_parent).is_ok_and(|real| real == parent) =>
-            {
-                watched_parent.join(name)
-            }
-            Some(_) | None => path,
-        }
+        Some(_) | None => path,
     }
 }
 
