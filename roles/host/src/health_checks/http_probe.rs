@@ -30,31 +30,23 @@ pub(crate) struct HttpProbe {
     sender: Option<HttpSender>,
 }
 
-/// A request that the server of a check has redirected to HTTPS.
-struct HttpsRedirect {
-    request: Step,
-    target: CheckUrl,
-}
-
-impl HttpsRedirect {
-    /// The header `Host` of a client that has followed the redirect. `server_name` is from a route
-    /// of the service.
-    fn site(&self, server_name: Option<&str>) -> String {
-        let Step { url, headers, .. } = &self.request;
-        // Another path may be the login page of another site.
-        let has_same_path = self.target.path == url.path;
-        // Most applications only repeat the header of the request.
-        if has_same_path && self.target.host() != url.host() {
-            return without_https_port(&self.target.address).to_owned();
-        }
-        let of_check = headers.get(HOST).and_then(|site| site.to_str().ok());
-        let address = if has_same_path {
-            without_https_port(&self.target.address)
-        } else {
-            &url.address
-        };
-        of_check.or(server_name).unwrap_or(address).to_owned()
+/// The header `Host` of a client that has followed a redirect of `request` to HTTPS. `server_name`
+/// is from a route of the service.
+fn site_after_redirect(request: &Step, target: &CheckUrl, server_name: Option<&str>) -> String {
+    let Step { url, headers, .. } = request;
+    // Another path may be the login page of another site.
+    let has_same_path = target.path == url.path;
+    // Most applications only repeat the header of the request.
+    if has_same_path && target.host() != url.host() {
+        return without_https_port(&target.address).to_owned();
     }
+    let of_check = headers.get(HOST).and_then(|site| site.to_str().ok());
+    let address = if has_same_path {
+        without_https_port(&target.address)
+    } else {
+        &url.address
+    };
+    of_check.or(server_name).unwrap_or(address).to_owned()
 }
 
 fn without_https_port(address: &str) -> &str {
@@ -225,14 +217,10 @@ impl HttpProbe {
                 && url.address == first.address
                 && probe.redirects != Redirects::Fail
             {
-                let redirect = HttpsRedirect {
-                    request: step.clone(),
-                    target: target.clone(),
-                };
-                let site = redirect.site(server_name().as_deref());
+                let site = site_after_redirect(&step, target, server_name().as_deref());
                 let explain =
                     |error| format!("with `Host: {site}` and `X-Forwarded-Proto: https`, {error}");
-                let proxied = self.run_as_proxy(redirect.request, &site, probe).await;
+                let proxied = self.run_as_proxy(step.clone(), &site, probe).await;
                 let has_text = proxied
                     .map_err(|error| explain(error.to_string()))?
                     .has_text;

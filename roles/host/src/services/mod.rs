@@ -710,12 +710,11 @@ fn replacements(before: &[ServiceEntry], now: &[ServiceEntry]) -> BTreeSet<Servi
 fn is_by_name(change: &Change) -> bool {
     match change {
         Change::Define(keys) => !keys.contains_key("id"),
-        Change::Remove(target) | Change::Drain(target, _) | Change::Report(target, _) => {
-            matches!(target, Target::Named(_))
-        }
-        Change::Recheck(target) | Change::ResumeChecked(target) => {
-            matches!(target, Target::Named(_))
-        }
+        Change::Remove(target)
+        | Change::Drain(target, _)
+        | Change::Report(target, _)
+        | Change::Recheck(target)
+        | Change::ResumeChecked(target) => matches!(target, Target::Named(_)),
         _ => false,
     }
 }
