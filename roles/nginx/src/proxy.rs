@@ -25,12 +25,12 @@ use crate::guards::GuardReport;
 use crate::handle::{Handle, InstalledRoutes};
 use crate::install::include_files::{DirectoryVersion, directory_version};
 use crate::install::program::ProgramError;
-use crate::install::{InstallError, Installed, Installer};
+use crate::install::{InstallError, InstallReport, Installed, Installer};
 use crate::options::ClientSettings;
 use crate::render::RenderError;
 use crate::request_socket::RequestCounter;
 use crate::role::ProxyState;
-use crate::route_faults::{RouteFaults, of_all_proxies};
+use crate::route_faults::of_all_proxies;
 use crate::saved_certificates::SavedCertificates;
 use crate::saved_guards::SavedGuards;
 use crate::service::{ServiceClient, check_service};
@@ -374,10 +374,10 @@ impl Target {
         }
     }
 
-    fn worker_user(&self) -> Option<u32> {
+    fn report(&mut self) -> &mut InstallReport {
         match self {
-            Target::Own(installer) => installer.worker_user,
-            Target::Service(client) => client.worker_user,
+            Target::Own(installer) => &mut installer.report,
+            Target::Service(client) => &mut client.report,
         }
     }
 
@@ -385,20 +385,6 @@ impl Target {
         match self {
             Target::Own(installer) => &mut installer.content,
             Target::Service(client) => &mut client.content,
-        }
-    }
-
-    fn take_faults(&mut self) -> RouteFaults {
-        match self {
-            Target::Own(installer) => std::mem::take(&mut installer.faults),
-            Target::Service(client) => std::mem::take(&mut client.faults),
-        }
-    }
-
-    fn first_expiry(&self) -> Option<u64> {
-        match self {
-            Target::Own(installer) => installer.first_expiry,
-            Target::Service(client) => client.first_expiry,
         }
     }
 
@@ -511,8 +497,8 @@ impl Task {
             let guards = self.follow_guards(&state, &mut routing);
             let result = self.target.install(&routing).await;
             self.handle.guards.send_replace(guards);
-            if let Some((counter, user)) = self.handle.requests.get().zip(self.target.worker_user())
-            {
+            let worker_user = self.target.report().worker_user;
+            if let Some((counter, user)) = self.handle.requests.get().zip(worker_user) {
                 counter.set_worker_user(user);
             }
             retry = match result {
@@ -527,12 +513,13 @@ impl Task {
                         });
                     }
                     self.count(|counters| counters.pending = None);
-                    self.count(|counters| counters.first_expiry = self.target.first_expiry());
+                    let first_expiry = self.target.report().first_expiry;
+                    self.count(|counters| counters.first_expiry = first_expiry);
                     let has_problems = !result.problems.is_empty();
                     let routes = InstalledRoutes {
                         hosts: routing.data.hosts.clone(),
                         near: routing.near.clone(),
-                        faults: self.target.take_faults(),
+                        faults: std::mem::take(&mut self.target.report().faults),
                     };
                     self.problems
                         .report(self.working.judge(&routes, result.problems));

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};
 
 use crate::data::{NearRoutes, ProxyData};
-use crate::install::{InstallError, InstallFiles, Installed, Installer};
+use crate::install::{InstallError, InstallFiles, InstallReport, Installed, Installer, file_error};
 use crate::options::ClientSettings;
 use crate::request_socket::{self, SYSTEMD_SOCKET};
 use crate::route_faults::RouteFaults;
@@ -68,12 +68,12 @@ struct Response {
     /// The id of the request.
     id: u64,
     result: Result<Installed, String>,
-    /// See [`Installer::first_expiry`].
+    /// See [`InstallReport::first_expiry`].
     #[serde(default)]
     first_expiry: Option<u64>,
     #[serde(default)]
     faults: RouteFaults,
-    /// See [`Installer::worker_user`].
+    /// See [`InstallReport::worker_user`].
     #[serde(default)]
     worker_user: Option<u32>,
 }
@@ -87,9 +87,7 @@ pub(crate) struct ServiceClient {
     request_file: PathBuf,
     pub(crate) counts_requests: bool,
     /// From the last response.
-    pub(crate) worker_user: Option<u32>,
-    pub(crate) first_expiry: Option<u64>,
-    pub(crate) faults: RouteFaults,
+    pub(crate) report: InstallReport,
 }
 
 impl ServiceClient {
@@ -105,9 +103,7 @@ impl ServiceClient {
             includes,
             request_file: data_dir.join(REQUEST_FILE),
             counts_requests: false,
-            worker_user: None,
-            first_expiry: None,
-            faults: RouteFaults::default(),
+            report: InstallReport::default(),
         }
     }
 
@@ -134,9 +130,9 @@ impl ServiceClient {
         let response = await_response(&self.request_file, Path::new(RESPONSE_FILE), id)
             .await
             .ok_or(InstallError::NoService)?;
-        self.first_expiry = response.first_expiry;
-        self.faults = response.faults;
-        self.worker_user = response.worker_user;
+        self.report.first_expiry = response.first_expiry;
+        self.report.faults = response.faults;
+        self.report.worker_user = response.worker_user;
         response.result.map_err(InstallError::Service)
     }
 }
@@ -218,9 +214,7 @@ pub async fn serve_requests(
         if let Some((_, result)) = last.take_if(|(id, _)| *id == request.id) {
             return result.map_err(InstallError::Service);
         }
-        let mut first_expiry = None;
-        let mut worker_user = None;
-        let mut faults = RouteFaults::default();
+        let mut report = InstallReport::default();
         let result = match check(&request, files.template.as_deref()) {
             Ok(()) => {
                 let mut installer = Installer::new(files.clone(), request.content)
@@ -238,9 +232,7 @@ pub async fn serve_requests(
                 let result = installer
                     .install_with_near_routes(&request.data, &request.near)
                     .await;
-                first_expiry = installer.first_expiry;
-                worker_user = installer.worker_user;
-                faults = installer.faults;
+                report = installer.report;
                 result.map_err(|error| error.to_string())
             }
             Err(error) => Err(error),
@@ -249,9 +241,9 @@ pub async fn serve_requests(
         let response = serde_json::to_vec(&Response {
             id: request.id,
             result,
-            first_expiry,
-            faults,
-            worker_user,
+            first_expiry: report.first_expiry,
+            faults: report.faults,
+            worker_user: report.worker_user,
         })
         .expect("a response consists of strings and lists");
         replace(response_file, &response, 0o644)?;
@@ -274,11 +266,7 @@ fn read_request(path: &Path) -> Result<Request, InstallError> {
         file.take(MAX_REQUEST).read_to_end(&mut bytes)?;
         Ok(serde_json::from_slice(&bytes)?)
     };
-    read().map_err(|error| InstallError::File {
-        action: "read",
-        path: path.to_owned(),
-        error,
-    })
+    read().map_err(|error| file_error("read", path, error))
 }
 
 /// Checks what the daemon wrote with the limits that apply between hosts, and the owner of the
@@ -310,13 +298,8 @@ fn check(request: &Request, template: Option<&Path>) -> Result<(), String> {
 }
 
 fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), InstallError> {
-    hivemind_base::atomic_file::replace_with_mode(path, bytes, mode).map_err(|error| {
-        InstallError::File {
-            action: "write",
-            path: path.to_owned(),
-            error,
-        }
-    })
+    hivemind_base::atomic_file::replace_with_mode(path, bytes, mode)
+        .map_err(|error| file_error("write", path, error))
 }
 
 #[cfg(test)]

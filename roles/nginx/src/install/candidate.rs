@@ -29,13 +29,7 @@ impl Candidate {
         let main_copy = files
             .main_file
             .with_extension(format!("conf.hivemind-{label}"));
-        let text = main_file
-            .with_candidate(&files.config, &config)
-            .map_err(|error| file_error("read", &files.config, error))?;
-        let text = text.ok_or_else(|| InstallError::NotIncluded {
-            main_file: files.main_file.clone(),
-            config: files.config.clone(),
-        })?;
+        let text = files.main_text_with(main_file, &config)?;
         let candidate = Candidate {
             nginx,
             config,

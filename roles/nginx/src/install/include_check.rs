@@ -8,7 +8,6 @@ use std::path::PathBuf;
 
 use super::candidate::Candidate;
 use super::include_files::IncludeFiles;
-use super::main_file::MainFile;
 use super::program::Program;
 use super::{InstallError, InstallFiles, file_error};
 use crate::include::{Include, marked_path};
@@ -64,8 +63,7 @@ async fn refusal(
     name: &str,
     include: &Include,
 ) -> Result<Option<String>, InstallError> {
-    let main_file = MainFile::read(&files.main_file)
-        .map_err(|error| file_error("read", &files.main_file, error))?;
+    let main_file = files.read_main_file()?;
     let label = format!("check-{}", std::process::id());
     let candidate = Candidate::new(files, &label, Program::find(&files.program)?, &main_file)?;
     // nginx creates the socket even for a test, and removes it.

@@ -74,6 +74,27 @@ pub struct InstallFiles {
     pub template: Option<PathBuf>,
 }
 
+impl InstallFiles {
+    fn read_main_file(&self) -> Result<MainFile, InstallError> {
+        MainFile::read(&self.main_file).map_err(|error| file_error("read", &self.main_file, error))
+    }
+
+    /// The text of a main file that includes `candidate` instead of the file of hivemind.
+    fn main_text_with(
+        &self,
+        main_file: &MainFile,
+        candidate: &Path,
+    ) -> Result<String, InstallError> {
+        let text = main_file
+            .with_candidate(&self.config, candidate)
+            .map_err(|error| file_error("read", &self.config, error))?;
+        text.ok_or_else(|| InstallError::NotIncluded {
+            main_file: self.main_file.clone(),
+            config: self.config.clone(),
+        })
+    }
+}
+
 /// Why no configuration was installed. nginx keeps the last one.
 ///
 /// The texts fit the daemon and the service `hivemind-nginx`. They name no setting that only one of
@@ -130,6 +151,17 @@ pub struct Installed {
     pub problems: Vec<String>,
 }
 
+/// What the last installation has found out, also if it has failed.
+#[derive(Debug, Default)]
+pub(crate) struct InstallReport {
+    /// When the first certificate expires, in seconds since 1970.
+    pub(crate) first_expiry: Option<u64>,
+    /// The routes that get no requests.
+    pub(crate) faults: RouteFaults,
+    /// The user of nginx's workers, unless that is root.
+    pub(crate) worker_user: Option<u32>,
+}
+
 /// Installs configurations, one at a time.
 #[derive(Debug)]
 pub struct Installer {
@@ -140,10 +172,7 @@ pub struct Installer {
     nginx: Option<Program>,
     /// What nginx refuses of the routes in `hosts`.
     refused: RefusedRoutes,
-    /// When the first certificate of the last configuration expires, in seconds since 1970.
-    pub(crate) first_expiry: Option<u64>,
-    /// The routes of the last configuration that get no requests.
-    pub(crate) faults: RouteFaults,
+    pub(crate) report: InstallReport,
     hosts: Vec<Arc<HostRoutes>>,
     /// Belongs to the data of the current installation.
     near: NearRoutes,
@@ -159,8 +188,6 @@ pub struct Installer {
     http_block: HttpBlock,
     /// The path of the socket to which nginx reports its requests.
     pub(crate) request_socket: Option<String>,
-    /// The user of nginx's workers after the last installation, unless that is root.
-    pub(crate) worker_user: Option<u32>,
     /// Used unless the operator has a template.
     renderer: IncrementalRenderer,
 }
@@ -181,8 +208,7 @@ impl Installer {
             clients: ClientSettings::default(),
             nginx: None,
             refused: RefusedRoutes::default(),
-            first_expiry: None,
-            faults: RouteFaults::default(),
+            report: InstallReport::default(),
             hosts: Vec::new(),
             near: NearRoutes::default(),
             certificates,
@@ -190,7 +216,6 @@ impl Installer {
             taken_port: None,
             http_block: HttpBlock::default(),
             request_socket: None,
-            worker_user: None,
             renderer: IncrementalRenderer::default(),
         }
     }
@@ -213,18 +238,9 @@ impl Installer {
     /// [`InstallError`], as an installation would.
     pub fn check(&self) -> Result<String, InstallError> {
         let nginx = Program::find(&self.files.program)?;
-        let main_file = MainFile::read(&self.files.main_file)
-            .map_err(|error| file_error("read", &self.files.main_file, error))?;
-        let is_included = main_file.with_candidate(&self.files.config, &self.files.config);
-        if is_included
-            .map_err(|error| file_error("read", &self.files.config, error))?
-            .is_none()
-        {
-            return Err(InstallError::NotIncluded {
-                main_file: self.files.main_file.clone(),
-                config: self.files.config.clone(),
-            });
-        }
+        let main_file = self.files.read_main_file()?;
+        // This fails unless the main file includes the file of hivemind.
+        self.files.main_text_with(&main_file, &self.files.config)?;
         load_template(self.files.template.as_deref())?;
         program::check_running(&main_file.pid_file().unwrap_or(nginx.default_pid_file))?;
         Ok(nginx.version)
@@ -337,8 +353,7 @@ impl Installer {
 
     async fn try_install(&mut self, data: &ProxyData) -> Result<Installed, InstallError> {
         let template = load_template(self.files.template.as_deref())?;
-        let main_file = MainFile::read(&self.files.main_file)
-            .map_err(|error| file_error("read", &self.files.main_file, error))?;
+        let main_file = self.files.read_main_file()?;
         self.http_block = main_file.http_block(&self.files.config);
         if self.hosts != data.hosts {
             self.forget_refused_routes();
@@ -354,7 +369,7 @@ impl Installer {
         let pid_file = main_file
             .pid_file()
             .unwrap_or_else(|| nginx.default_pid_file.clone());
-        self.worker_user = old_workers::user(&pid_file);
+        self.report.worker_user = old_workers::user(&pid_file);
         let workers_problem = old_workers::problem(&pid_file, main_file.workers());
         let rendered = self.render(data, &template)?;
         let listen = self.content.listen[0];
@@ -411,7 +426,7 @@ impl Installer {
 
     fn render(&mut self, data: &ProxyData, template: &Template) -> Result<Rendered, InstallError> {
         let mut choice = self.choose_certificates(data);
-        self.first_expiry = choice.first_expiry();
+        self.report.first_expiry = choice.first_expiry();
         let exclusions = Exclusions {
             refused: self.refused.clone(),
             certificates: std::mem::take(&mut choice.files),
@@ -435,6 +450,7 @@ impl Installer {
         );
         if let (Some(socket), Some(nginx)) = (&self.request_socket, &self.nginx)
             && self
+                .report
                 .worker_user
                 .is_none_or(|user| may_reach(Path::new(socket), user))
         {
@@ -460,7 +476,7 @@ impl Installer {
         if let Some(taken) = &self.taken_port {
             text.text.push_str(&taken.comment());
         }
-        self.faults = findings.faults;
+        self.report.faults = findings.faults;
         Ok(Rendered {
             text,
             config,
@@ -543,7 +559,7 @@ fn replace_file(path: &Path, bytes: &[u8], mode: Option<u32>) -> Result<(), Inst
         .map_err(|error| file_error("write", path, error))
 }
 
-fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {
+pub(crate) fn file_error(action: &'static str, path: &Path, error: io::Error) -> InstallError {
     InstallError::File {
         action,
         path: path.to_owned(),
