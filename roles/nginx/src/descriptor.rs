@@ -230,7 +230,9 @@ fn install_files(settings: &RoleSettings) -> Result<InstallFiles, SettingError> 
         config: settings.get("config", SettingValue::path)?,
         certificates: settings.get("certificates", SettingValue::path)?,
         webroot: settings.get("webroot", SettingValue::path)?,
-        template: optional(settings, "template")?.map(Into::into),
+        template: Some(settings.get("template", |value| value.text("\"\""))?)
+            .filter(|text| !text.is_empty())
+            .map(Into::into),
     })
 }
 
@@ -279,12 +281,4 @@ fn config_settings(settings: &RoleSettings) -> Result<ConfigSettings, SettingErr
             .get("idle_timeout", |value| value.duration(IDLE_TIMEOUTS))?
             .as_secs(),
     })
-}
-
-/// A text, or `None` if it is empty.
-fn optional<'a>(
-    settings: &'a RoleSettings,
-    name: &'static str,
-) -> Result<Option<&'a str>, SettingError> {
-    Ok(Some(settings.get(name, |value| value.text("\"\""))?).filter(|text| !text.is_empty()))
 }

@@ -1,15 +1,10 @@
 //! Short names for contents.
 
-use std::fmt::Write as _;
-
 use sha2::{Digest as _, Sha256};
 
 /// The first 8 bytes of the SHA-256 hash, in hexadecimal.
 pub(crate) fn short_hash(bytes: &[u8]) -> String {
-    Sha256::digest(bytes)[..8]
-        .iter()
-        .fold(String::new(), |mut hex, byte| {
-            let _ = write!(hex, "{byte:02x}");
-            hex
-        })
+    let digest = Sha256::digest(bytes);
+    let start: [u8; 8] = digest[..8].try_into().expect("eight bytes");
+    format!("{:016x}", u64::from_be_bytes(start))
 }

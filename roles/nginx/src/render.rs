@@ -68,7 +68,7 @@ pub(crate) fn with_generation(mut text: String, config: &ProxyConfig) -> ConfigT
     let generation = short_hash(text.as_bytes());
     // Not part of the template, so that an operator's template cannot omit it.
     let listen: String = config
-        .listen()
+        .listen
         .iter()
         .map(|address| format!("    listen {address};\n"))
         .collect();

@@ -115,7 +115,7 @@ impl<'a, 'b> LocationBuilder<'a, 'b> {
             path: claim.path.to_string(),
             number: 0,
             tls: tls == Tls::Yes && !content.options.allows_http,
-            target: Target::none_with(&content.route.service, content.options),
+            target: Target::none(&content.route.service, content.options),
             // The values are written in quotes.
             headers: (content.route.headers.iter())
                 .map(|(name, value)| (name.clone(), value.replace('"', "\\\"")))

@@ -40,7 +40,8 @@ const THUMBPRINT_BYTES: usize = 43;
 /// The data of the template. `docs/reference/nginx.md` documents its fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct ProxyConfig {
-    listen: Vec<SocketAddr>,
+    /// The addresses for HTTP.
+    pub(crate) listen: Vec<SocketAddr>,
     listen_tls: Vec<SocketAddr>,
     /// The port in redirects to HTTPS: empty for 443, otherwise `:8443`.
     tls_port: String,
@@ -66,11 +67,6 @@ pub struct ProxyConfig {
 }
 
 impl ProxyConfig {
-    /// The addresses for HTTP.
-    pub(crate) fn listen(&self) -> &[SocketAddr] {
-        &self.listen
-    }
-
     /// All server names, sorted.
     #[cfg(feature = "io")]
     pub(crate) fn names(&self) -> impl ExactSizeIterator<Item = &str> {

@@ -112,20 +112,13 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// The target of a route that cannot be served.
-    pub(crate) fn none(service: &str) -> Self {
+    /// The target of a route that cannot be served, and keeps its options.
+    pub(crate) fn none(service: &str, options: RouteOptions) -> Self {
         Target {
             service: service.to_owned(),
             tries: TRIES,
-            ..Target::default()
-        }
-    }
-
-    /// The target of a route that cannot be served, and keeps its options.
-    pub(crate) fn none_with(service: &str, options: RouteOptions) -> Self {
-        Target {
             options,
-            ..Target::none(service)
+            ..Target::default()
         }
     }
 
@@ -134,7 +127,7 @@ impl Target {
         Target {
             kind: TargetKind::Include,
             is_buffered: !options.unbuffered,
-            ..Target::none("")
+            ..Target::none("", RouteOptions::default())
         }
     }
 
@@ -191,7 +184,7 @@ impl<'a> Upstreams<'a> {
         options: RouteOptions,
         allows_dns: bool,
     ) -> Target {
-        let none = Target::none_with(&upstream_name(service, is_near, options), options);
+        let none = Target::none(&upstream_name(service, is_near, options), options);
         let is_buffered = !options.unbuffered && !options.grpc;
         // Buffering belongs to a location, so routes with and without it share an upstream.
         let options = of_upstream(options);
