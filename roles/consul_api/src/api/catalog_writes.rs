@@ -238,9 +238,10 @@ impl NodeState {
 }
 
 fn read_node(name: &str, fields: &Fields) -> Result<OutsideNode, Refusal> {
-    let address = fields
-        .text("Address")?
-        .ok_or_else(|| Refusal::bad("Must provide address: an IP address or a host name"))?;
+    let address = fields.required(
+        "Address",
+        "Must provide address: an IP address or a host name",
+    )?;
     let mut node = OutsideNode::new(name, &address);
     node.id = fields.get("ID")?;
     node.meta = fields.pairs("NodeMeta")?;
@@ -249,9 +250,10 @@ fn read_node(name: &str, fields: &Fields) -> Result<OutsideNode, Refusal> {
 }
 
 fn read_service(fields: &Fields) -> Result<ServiceEntry, Refusal> {
-    let name = fields
-        .text("Service")?
-        .ok_or_else(|| Refusal::bad("Must provide service name in the field Service.Service"))?;
+    let name = fields.required(
+        "Service",
+        "Must provide service name in the field Service.Service",
+    )?;
     let id = fields.text("ID")?.unwrap_or_else(|| name.clone());
     let mut service = OutsideService::instance(&id, &name, fields.get("Port")?);
     service.address = fields.get("Address")?;
@@ -296,12 +298,7 @@ fn read_check(node: &str, fields: &Fields) -> Result<(String, CheckState), Refus
 fn named_node(request: &Request<'_>, fields: &Fields) -> Result<OutsideNode, Refusal> {
     let in_query = scope::datacenter(|name| request.text(name));
     let other = request.find_datacenter(fields.text("Datacenter")?.as_deref().or(in_query))?;
-    let mut node = OutsideNode::new(
-        &fields
-            .text("Node")?
-            .ok_or_else(|| Refusal::bad("Must provide node"))?,
-        "",
-    );
+    let mut node = OutsideNode::new(&fields.required("Node", "Must provide node")?, "");
     node.datacenter = other.map_or_else(
         || request.datacenters().own().unwrap_or_default().to_owned(),
         |other| other.name,

@@ -113,6 +113,11 @@ impl Fields {
         Ok(Some(self.get::<String>(name)?).filter(|text| !text.is_empty()))
     }
 
+    /// Like [`Fields::text`]. Without one, the request is refused with `reason`.
+    pub(super) fn required(&self, name: &str, reason: &str) -> Result<String, Refusal> {
+        self.text(name)?.ok_or_else(|| Refusal::bad(reason))
+    }
+
     /// A text such as `10s`, or a number of nanoseconds.
     pub(super) fn duration(&self, name: &str) -> Result<Option<Duration>, Refusal> {
         let parse = |value: &Value| {

@@ -297,6 +297,7 @@ fn overruled_fields(object: &Map<String, Value>) -> impl Iterator<Item = &str> {
 }
 
 /// The input that a route takes.
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Expected {
     pub(super) parameters: &'static [&'static str],
     pub(super) body: Body,

@@ -85,7 +85,7 @@ impl Api {
         if request.text("filter").is_some() && !route.parameters().contains(&"filter") {
             return Err(Refusal::bad("this request cannot have a filter"));
         }
-        let ignored = Ignored::of(&route.expected_input(), &request)?;
+        let ignored = Ignored::of(&route.input, &request)?;
         let reply = (route.handler)(self, &request, argument).await;
         let mut response = reply.unwrap_or_else(Refusal::into_response);
         if let Some(names) = ignored.header() {

@@ -95,23 +95,16 @@ pub(crate) fn service(id: &str, instance: &ServiceEntry) -> Value {
 
 /// A node and a service in one object.
 pub(super) fn flat_service(node: Value, service: Value) -> Value {
-    let fields = |value| {
-        if let Value::Object(fields) = value {
-            fields
-        } else {
-            Default::default()
-        }
+    let fields = |value| match value {
+        Value::Object(fields) => fields,
+        _ => Default::default(),
     };
-    let of_node = fields(node).into_iter().map(|(name, value)| {
-        (
-            if name == "Meta" {
-                "NodeMeta".to_owned()
-            } else {
-                name
-            },
-            value,
-        )
-    });
+    let of_node = fields(node)
+        .into_iter()
+        .map(|(name, value)| match name.as_str() {
+            "Meta" => ("NodeMeta".to_owned(), value),
+            _ => (name, value),
+        });
     let of_service = fields(service)
         .into_iter()
         .map(|(name, value)| (format!("Service{}", name.replace("Service", "Name")), value));

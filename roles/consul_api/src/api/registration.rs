@@ -246,9 +246,7 @@ pub(super) fn extra(fields: &Fields) -> Result<Map<String, Value>, Refusal> {
 
 pub(super) async fn add_service(request: &Request<'_>) -> Reply {
     let fields: Fields = decode(&request.body)?;
-    let name = fields
-        .text("Name")?
-        .ok_or_else(|| Refusal::bad("Missing service name"))?;
+    let name = fields.required("Name", "Missing service name")?;
     if ["Kind", "Proxy", "Connect"]
         .iter()
         .any(|name| fields.is_set(name))
@@ -318,9 +316,7 @@ pub(super) async fn add_service(request: &Request<'_>) -> Reply {
 
 pub(super) async fn add_check(request: &Request<'_>) -> Reply {
     let fields: Fields = decode(&request.body)?;
-    let name = fields
-        .text("Name")?
-        .ok_or_else(|| Refusal::bad("Missing check name"))?;
+    let name = fields.required("Name", "Missing check name")?;
     let instance = fields.get::<String>("ServiceID")?;
     let id = fields
         .text("ID")?

@@ -5,7 +5,7 @@ use hivemind_sections::HealthStatus;
 use hivemind_sections::catalog::{Change, Target};
 
 use super::catalog::List;
-use super::input::{self, Body};
+use super::input::{self, Body, Expected};
 use super::reply::Reply;
 use super::request::Request;
 use super::{Api, agent, agent_health, catalog_writes, keys, registration, sessions, transactions};
@@ -18,9 +18,7 @@ type Handler = for<'a> fn(&'a Api, &'a Request<'a>, &'a str) -> BoxFuture<'a, Re
 pub struct Route {
     method: &'static str,
     path: &'static str,
-    parameters: &'static [&'static str],
-    body: Body,
-    is_strict: bool,
+    pub(super) input: Expected,
     pub(super) handler: Handler,
 }
 
@@ -38,28 +36,19 @@ impl Route {
     /// The parameters of the query, besides those of all routes, such as `dc` and `token`. A
     /// blocking query has `index`.
     pub fn parameters(&self) -> &'static [&'static str] {
-        self.parameters
+        self.input.parameters
     }
 
-    const fn with_body(self, body: Body) -> Self {
-        Route { body, ..self }
+    const fn with_body(mut self, body: Body) -> Self {
+        self.input.body = body;
+        self
     }
 
     /// Refuses unknown input. With a misspelled `ServiceID`, for example, a write to the catalog
     /// would concern the whole node.
-    const fn strict(self) -> Self {
-        Route {
-            is_strict: true,
-            ..self
-        }
-    }
-
-    pub(super) fn expected_input(&self) -> input::Expected {
-        input::Expected {
-            parameters: self.parameters,
-            body: self.body,
-            is_strict: self.is_strict,
-        }
+    const fn strict(mut self) -> Self {
+        self.input.is_strict = true;
+        self
     }
 
     /// The value of the parameter in `path`. `None` if that is the path of another route.
@@ -95,9 +84,11 @@ const fn get(path: &'static str, parameters: &'static [&'static str], handler: H
     Route {
         method: "GET",
         path,
-        parameters,
-        body: Body::None,
-        is_strict: false,
+        input: Expected {
+            parameters,
+            body: Body::None,
+            is_strict: false,
+        },
         handler,
     }
 }
