@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hivemind_nginx::{
-    Certificate, ConfigSettings, Exclusions, HostRoutes, Instance, ProxyConfig, ProxyData,
-    load_template, render,
+    Certificate, ConfigSettings, Exclusions, HostRoutes, Instance, NearRoutes, ProxyConfig,
+    ProxyData, load_template, render,
 };
 use hivemind_sections::{HttpRoute, HttpSection, PublisherRules};
 use hivemind_types::ids::NodeName;
@@ -59,6 +59,7 @@ fn data(hosts: &[(&str, HttpRoute)], instances: &[(&str, &str)]) -> ProxyData {
 fn text(data: &ProxyData, settings: &ConfigSettings) -> (String, Vec<String>) {
     let (config, problems) = ProxyConfig::new(
         data,
+        &NearRoutes::default(),
         settings,
         &Exclusions::default(),
         Path::new("/var/www/html"),
@@ -269,6 +270,7 @@ fn a_certificate_redirects_http_to_https() {
     };
     let (config, problems) = ProxyConfig::new(
         &data(&[("web1", secure)], &[("web", "[fd00::1]:80")]),
+        &NearRoutes::default(),
         &settings(),
         &exclusions,
         Path::new("/var/www/html"),
@@ -308,6 +310,7 @@ fn the_template_in_the_manual_is_valid() {
     );
     let (config, _) = ProxyConfig::new(
         &data,
+        &NearRoutes::default(),
         &settings(),
         &Exclusions::default(),
         Path::new("/var/www/html"),

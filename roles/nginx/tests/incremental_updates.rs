@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use hivemind_nginx::{
-    Certificate, ConfigSettings, Exclusions, IncrementalRenderer, Nginx, ProxyConfig,
+    Certificate, ConfigSettings, Exclusions, IncrementalRenderer, NearRoutes, Nginx, ProxyConfig,
     load_template, render,
 };
 use hivemind_sections::{
@@ -141,6 +141,7 @@ fn equal_views_give_equal_bytes_whatever_came_before() {
         assert_eq!(state, Nginx.desired(&view), "after change {seq}");
         let (config, _) = ProxyConfig::new(
             &state.data(),
+            &NearRoutes::default(),
             &settings,
             &exclusions,
             Path::new("/var/www/html"),

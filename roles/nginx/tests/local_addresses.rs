@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use hivemind_nginx::{ConfigSettings, Exclusions, Nginx, ProxyConfig, ProxyData};
+use hivemind_nginx::{ConfigSettings, Exclusions, NearRoutes, Nginx, ProxyConfig, ProxyData};
 use hivemind_sections::{
     HostSection, HttpRoute, HttpSection, Section as _, Service, ServiceSection,
 };
@@ -104,6 +104,7 @@ fn only_the_proxy_itself_can_publish_its_local_addresses() {
     };
     let (config, problems) = ProxyConfig::new(
         &data,
+        &NearRoutes::default(),
         &settings,
         &Exclusions::default(),
         Path::new("/var/www/html"),

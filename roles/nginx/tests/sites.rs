@@ -65,7 +65,7 @@ fn cluster(hosts: &[(&str, &str, &str, &Value)]) -> View {
 /// The addresses in an upstream of a configuration that has no problems.
 fn upstream(state: &ProxyState, name: &str) -> String {
     let settings = ConfigSettings::new(vec!["0.0.0.0:80".parse().unwrap()], Vec::new());
-    let (config, problems) = ProxyConfig::with_near_routes(
+    let (config, problems) = ProxyConfig::new(
         &state.data(),
         &state.near_routes(),
         &settings,

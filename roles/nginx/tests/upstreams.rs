@@ -78,7 +78,7 @@ fn text(hosts: &[Host]) -> String {
     settings.resolvers.push("127.0.0.1:5300".parse().unwrap());
     // The service `hivemind-nginx` gets the data as JSON.
     let near = serde_json::from_str(&serde_json::to_string(&state.near_routes()).unwrap()).unwrap();
-    let (config, problems) = ProxyConfig::with_near_routes(
+    let (config, problems) = ProxyConfig::new(
         &state.data(),
         &near,
         &settings,

@@ -104,16 +104,6 @@ impl ProxyConfig {
     /// `webroot` is the directory with the files of ACME clients such as Certbot.
     pub fn new(
         data: &ProxyData,
-        settings: &ConfigSettings,
-        exclusions: &Exclusions,
-        webroot: &Path,
-    ) -> (Self, Vec<String>) {
-        Self::with_near_routes(data, &NearRoutes::default(), settings, exclusions, webroot)
-    }
-
-    /// Like [`new`](Self::new), with routes that prefer the nearest site.
-    pub fn with_near_routes(
-        data: &ProxyData,
         near: &NearRoutes,
         settings: &ConfigSettings,
         exclusions: &Exclusions,
@@ -127,7 +117,7 @@ impl ProxyConfig {
         (config, findings.problems)
     }
 
-    /// Like [`with_near_routes`](Self::with_near_routes), and says which routes get no requests.
+    /// Like [`new`](Self::new), and says which routes get no requests.
     pub(crate) fn with_findings(
         data: &ProxyData,
         near: &NearRoutes,
