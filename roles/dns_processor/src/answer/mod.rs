@@ -136,8 +136,8 @@ pub(crate) fn answer_in_context(
         None
     };
     let mut response = Response::new(&query, out, limit.into(), client);
-    if let Some(edns) = query.edns.filter(|edns| edns.version != 0) {
-        response.finish_bad_version(edns);
+    if query.edns.is_some_and(|edns| edns.version != 0) {
+        response.finish(Code::BadVers, false);
         return Outcome::Responded {
             code: Code::BadVers,
             truncated: false,
@@ -145,7 +145,7 @@ pub(crate) fn answer_in_context(
     }
     if transport == Transport::LimitedUdp {
         response.truncate();
-        response.finish(Rcode::NOERROR, false);
+        response.finish(Code::Answer, false);
         return Outcome::Responded {
             code: Code::Answer,
             truncated: true,
@@ -163,7 +163,7 @@ pub(crate) fn answer_in_context(
     // An answer to class ANY is not authoritative, since it covers only one class (RFC 1034 section
     // 3.7.1).
     let authoritative = code.is_authoritative() && query.question.qclass == Class::IN;
-    let truncated = response.finish(code.rcode(), authoritative);
+    let truncated = response.finish(code, authoritative);
     Outcome::Responded { code, truncated }
 }
 

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use domain::base::header::{Header, HeaderSection};
 use domain::base::iana::{Class, Rcode, Rtype};
 
+use super::Code;
 use super::query::{Edns, HEADER_SIZE, PartialQuery, Query};
 use crate::dns_name::labels;
 use crate::zone::{RECORD_HEADER, RrSet};
@@ -308,30 +309,16 @@ impl<'q, 'o> Response<'q, 'o> {
     }
 
     /// Completes the response. Returns whether it is truncated.
-    pub(super) fn finish(mut self, rcode: Rcode, authoritative: bool) -> bool {
+    pub(super) fn finish(mut self, code: Code, authoritative: bool) -> bool {
         if let Some(edns) = self.query.edns {
-            self.push_opt(edns, 0);
+            // The code for an unknown EDNS version does not fit into the header (RFC 6891 section
+            // 6.1.3).
+            let extended_rcode = u8::from(code == Code::BadVers);
+            self.out
+                .extend_from_slice(&opt_record(edns, extended_rcode));
+            self.counts[MessageSection::Additional as usize] += 1;
         }
-        self.put_header(rcode, authoritative);
-        self.truncated
-    }
-
-    /// Completes the response with the error that the EDNS version is unknown (RFC 6891 section
-    /// 6.1.3).
-    pub(super) fn finish_bad_version(mut self, edns: Edns) {
-        self.clear();
-        self.push_opt(edns, 1);
-        self.put_header(Rcode::NOERROR, false);
-    }
-
-    fn push_opt(&mut self, edns: Edns, extended_rcode: u8) {
-        self.out
-            .extend_from_slice(&opt_record(edns, extended_rcode));
-        self.counts[MessageSection::Additional as usize] += 1;
-    }
-
-    fn put_header(&mut self, rcode: Rcode, authoritative: bool) {
-        let mut header = response_header(self.query.header, rcode);
+        let mut header = response_header(self.query.header, code.rcode());
         header.set_aa(authoritative);
         header.set_tc(self.truncated);
         let mut section = HeaderSection::new();
@@ -342,6 +329,7 @@ impl<'q, 'o> Response<'q, 'o> {
         counts.set_nscount(self.counts[MessageSection::Authority as usize]);
         counts.set_arcount(self.counts[MessageSection::Additional as usize]);
         self.out[self.start..self.start + HEADER_SIZE].copy_from_slice(section.as_slice());
+        self.truncated
     }
 }
 
