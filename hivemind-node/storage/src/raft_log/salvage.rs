@@ -426,13 +426,14 @@ impl Remains {
         });
         let mut former = decode_hard_state(hard_state.as_deref());
         let is_certain = is_certain && former.commit <= end.index;
+        let mut content = LogContent {
+            hard_state,
+            snapshot_id,
+            entries,
+        };
         if is_certain && reached == end {
             return SalvagedGroup {
-                content: LogContent {
-                    hard_state,
-                    snapshot_id,
-                    entries,
-                },
+                content,
                 lost: None,
             };
         }
@@ -454,7 +455,7 @@ impl Remains {
             end: is_certain.then_some(end),
             voter_change,
         };
-        let hard_state =
+        content.hard_state =
             Some(loss.hard_state_after(&former, commit.min(former.commit).min(reached.index)));
         let lost = match loss.end {
             Some(end) => format!(
@@ -465,11 +466,7 @@ impl Remains {
             None => format!("any entries after {}", reached.index),
         };
         SalvagedGroup {
-            content: LogContent {
-                hard_state,
-                snapshot_id,
-                entries,
-            },
+            content,
             lost: Some(lost),
         }
     }
