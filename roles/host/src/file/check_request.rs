@@ -1,5 +1,7 @@
 //! The options of an HTTP check.
 
+use std::collections::BTreeMap;
+
 use hivemind_sections::catalog::{Redirects, UrlProbe};
 use toml::de::DeValue;
 
@@ -42,14 +44,9 @@ pub(super) fn read(table: &TableReader<'_>, errors: &mut ErrorList) -> UrlProbe 
             .map(str::to_owned),
         ..Default::default()
     };
-    let headers = table
-        .optional("check_headers")
-        .map(|field| read_headers(&field, errors))
-        .unwrap_or_default();
-    probe.headers = headers
-        .into_iter()
-        .map(|(name, value)| (name.to_owned(), value.to_owned()))
-        .collect();
+    if let Some(field) = table.optional("check_headers") {
+        probe.headers = read_headers(&field, errors);
+    }
     probe.body = table
         .optional("check_body")
         .and_then(|field| field.text(MAX_BODY, "`check_body = \"ready\"`", errors));
@@ -106,11 +103,11 @@ fn read_method(field: &Field<'_>, errors: &mut ErrorList) -> Option<&'static str
     method
 }
 
-fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, &'a str)> {
+fn read_headers(field: &Field<'_>, errors: &mut ErrorList) -> BTreeMap<String, String> {
     let DeValue::Table(table) = field.value else {
         // Adds the error that the value is not a table.
         field.table(&[], HEADERS_EXAMPLE, errors);
-        return Vec::new();
+        return BTreeMap::new();
     };
     if table.len() > MAX_HEADERS {
         field.error(
@@ -121,7 +118,7 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
             errors,
         );
     }
-    let mut headers = Vec::new();
+    let mut headers = BTreeMap::<String, String>::new();
     for (name, value) in table {
         let name: &str = name.get_ref();
         let value = value.get_ref().as_str();
@@ -129,15 +126,15 @@ fn read_headers<'a>(field: &Field<'a>, errors: &mut ErrorList) -> Vec<(&'a str, 
             _ if !is_name(name) => "a name of letters, digits, `-` and `_`",
             _ if is_framing(name) => "another header: the daemon sets this one",
             _ if headers
-                .iter()
-                .any(|(earlier, _): &(&str, _)| earlier.eq_ignore_ascii_case(name)) =>
+                .keys()
+                .any(|earlier| earlier.eq_ignore_ascii_case(name)) =>
             {
                 "each name only once"
             }
             // The error does not repeat the value, which may be a password.
             None => "a value of one line in quotes, with at most 4,096 bytes",
             Some(value) => {
-                headers.push((name, value));
+                headers.insert(name.to_owned(), value.to_owned());
                 continue;
             }
         };

@@ -59,15 +59,6 @@ impl ParsedFile {
         })
     }
 
-    fn error(&self, offset: usize, key: String, problem: FileProblem) -> Conflict {
-        Conflict {
-            file: self.path.clone(),
-            offset,
-            key,
-            problem,
-        }
-    }
-
     /// Whether this file has the registered services.
     fn is_registered(&self) -> bool {
         self.path
@@ -99,12 +90,15 @@ impl ParsedFile {
     }
 }
 
-/// An error that only shows when a file is merged with others.
-struct Conflict {
-    file: PathBuf,
-    offset: usize,
-    key: String,
-    problem: FileProblem,
+/// The errors that only show when a file is merged with others, by file.
+#[derive(Default)]
+struct Conflicts(BTreeMap<PathBuf, ErrorList>);
+
+impl Conflicts {
+    fn add(&mut self, file: &ParsedFile, offset: usize, key: String, problem: FileProblem) {
+        let errors = self.0.entry(file.path.clone()).or_default();
+        errors.add(offset, key, problem);
+    }
 }
 
 /// The origin of a record: its file, its index there, and its byte offset.
@@ -121,7 +115,7 @@ pub(crate) fn merge(
     files: &[&ParsedFile],
     rules: &HostFileRules,
 ) -> Result<HostDefinition, Vec<HostFileError>> {
-    let mut errors = Vec::new();
+    let mut errors = Conflicts::default();
     let host = merge_addresses(files, &mut errors);
     let services = merge_services(files, &mut errors);
     let http = merge_routes(files, &mut errors);
@@ -145,7 +139,7 @@ pub(crate) fn merge(
                 }
             }
         };
-        errors.push(file.error(offset, format!("dns[{index_in_file}]"), problem));
+        errors.add(file, offset, format!("dns[{index_in_file}]"), problem);
     }
     let dns = DnsSection {
         records: records.into_iter().cloned().collect(),
@@ -158,16 +152,21 @@ pub(crate) fn merge(
         dns,
     };
     for (key, problem) in host.oversized_parts() {
-        let last_file = files.iter().rfind(|file| file.offsets.has(key));
-        errors.extend(last_file.map(|file| file.error(0, String::new(), problem)));
+        if let Some(last_file) = files.iter().rfind(|file| file.offsets.has(key)) {
+            errors.add(last_file, 0, String::new(), problem);
+        }
     }
-    if errors.is_empty() {
+    if errors.0.is_empty() {
         return Ok(host);
     }
-    Err(by_file_and_line(files, errors))
+    let errors_of = |file: &&ParsedFile| {
+        let errors = errors.0.remove(&file.path).unwrap_or_default();
+        locate(errors, &file.path, &file.text)
+    };
+    Err(files.iter().flat_map(errors_of).collect())
 }
 
-fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HostSection {
+fn merge_addresses(files: &[&ParsedFile], errors: &mut Conflicts) -> HostSection {
     let mut addresses = Vec::new();
     for file in files {
         for (index, (address, offset)) in file
@@ -186,7 +185,7 @@ fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HostSec
                     what: "addresses",
                     max: MAX_ADDRESSES,
                 };
-                errors.push(file.error(*offset, format!("addresses[{index}]"), problem));
+                errors.add(file, *offset, format!("addresses[{index}]"), problem);
                 return HostSection { addresses };
             }
             addresses.push(*address);
@@ -195,16 +194,13 @@ fn merge_addresses(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HostSec
     HostSection { addresses }
 }
 
-fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceDefinitions {
+fn merge_services(files: &[&ParsedFile], errors: &mut Conflicts) -> ServiceDefinitions {
     let mut services = ServiceDefinitions::default();
     let mut seen: BTreeMap<ServiceKey, (&ParsedFile, usize)> = BTreeMap::new();
     let mut tag_count = 0;
-    let error_at = |file: &ParsedFile, index: usize, problem| {
-        file.error(
-            file.offsets.services[index],
-            format!("service[{index}]"),
-            problem,
-        )
+    let mut error_at = |file: &ParsedFile, index: usize, problem| {
+        let key = format!("service[{index}]");
+        errors.add(file, file.offsets.services[index], key, problem);
     };
     for file in files {
         for (index, service) in file.host.services.entries.iter().enumerate() {
@@ -213,10 +209,10 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceD
                     service: service.key().to_string(),
                 };
                 // The error names the file that a person can edit.
-                errors.push(if first_file.is_registered() {
-                    error_at(file, index, also_registered)
+                if first_file.is_registered() {
+                    error_at(file, index, also_registered);
                 } else if file.is_registered() {
-                    error_at(first_file, first_index, also_registered)
+                    error_at(first_file, first_index, also_registered);
                 } else {
                     let location = first_file.location(first_file.offsets.services[first_index]);
                     let repeated = FileProblem::DuplicateServiceInOtherFile {
@@ -224,8 +220,8 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceD
                         port: service.port,
                         location,
                     };
-                    error_at(file, index, repeated_id(service).unwrap_or(repeated))
-                });
+                    error_at(file, index, repeated_id(service).unwrap_or(repeated));
+                }
                 continue;
             }
             seen.insert(service.key(), (*file, index));
@@ -235,11 +231,7 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceD
                 ("tags", tag_count, MAX_DNS_TAGS),
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
-                errors.push(error_at(
-                    file,
-                    index,
-                    FileProblem::TooManyInHost { what, max },
-                ));
+                error_at(file, index, FileProblem::TooManyInHost { what, max });
                 return services;
             }
             services.entries.push(service.clone());
@@ -251,7 +243,7 @@ fn merge_services(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> ServiceD
     services
 }
 
-fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes {
+fn merge_routes(files: &[&ParsedFile], errors: &mut Conflicts) -> HttpRoutes {
     let mut merged = HttpRoutes::default();
     let mut name_count = 0;
     let mut header_count = 0;
@@ -268,14 +260,11 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes
         {
             let key = format!("http[{index}]");
             if merged.section.routes.len() == MAX_ROUTES {
-                errors.push(file.error(
-                    *offset,
-                    key,
-                    FileProblem::TooManyInHost {
-                        what: "HTTP routes",
-                        max: MAX_ROUTES,
-                    },
-                ));
+                let problem = FileProblem::TooManyInHost {
+                    what: "HTTP routes",
+                    max: MAX_ROUTES,
+                };
+                errors.add(file, *offset, key, problem);
                 return merged;
             }
             name_count += route.names.len();
@@ -289,7 +278,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes
                 ),
             ];
             if let Some((what, _, max)) = limits.into_iter().find(|(_, count, max)| count > max) {
-                errors.push(file.error(*offset, key, FileProblem::TooManyInHost { what, max }));
+                errors.add(file, *offset, key, FileProblem::TooManyInHost { what, max });
                 return merged;
             }
             for name in &route.names {
@@ -298,11 +287,8 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes
                 {
                     let route = format!("{name}{}", route.path);
                     let location = first_file.location(first_offset);
-                    errors.push(file.error(
-                        *offset,
-                        key.clone(),
-                        FileProblem::DuplicateRouteInOtherFile { route, location },
-                    ));
+                    let problem = FileProblem::DuplicateRouteInOtherFile { route, location };
+                    errors.add(file, *offset, key.clone(), problem);
                 }
             }
             merged.push_from(&file.host.http, index);
@@ -313,7 +299,7 @@ fn merge_routes(files: &[&ParsedFile], errors: &mut Vec<Conflict>) -> HttpRoutes
 
 fn merge_records<'a>(
     files: &[&'a ParsedFile],
-    errors: &mut Vec<Conflict>,
+    errors: &mut Conflicts,
 ) -> Vec<(RecordOrigin<'a>, &'a DnsRecord)> {
     let mut records = Vec::new();
     for file in files {
@@ -330,24 +316,11 @@ fn merge_records<'a>(
                     what: "records",
                     max: MAX_RECORDS,
                 };
-                errors.push(file.error(*offset, format!("dns[{index}]"), problem));
+                errors.add(file, *offset, format!("dns[{index}]"), problem);
                 return records;
             }
             records.push(((*file, index, *offset), record));
         }
     }
     records
-}
-
-fn by_file_and_line(files: &[&ParsedFile], conflicts: Vec<Conflict>) -> Vec<HostFileError> {
-    let mut by_file: BTreeMap<PathBuf, ErrorList> = BTreeMap::new();
-    for conflict in conflicts {
-        let errors = by_file.entry(conflict.file).or_default();
-        errors.add(conflict.offset, conflict.key, conflict.problem);
-    }
-    let errors_of = |file: &&ParsedFile| {
-        let errors = by_file.remove(&file.path).unwrap_or_default();
-        locate(errors, &file.path, &file.text)
-    };
-    files.iter().flat_map(errors_of).collect()
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use hivemind_base::atomic_file;
 use hivemind_sections::ServiceRequestError::{self, Conflict, Invalid};
 use hivemind_sections::catalog::{ServiceKey, names};
 use serde::{Deserialize, Serialize};
@@ -102,11 +103,8 @@ impl RegisteredFile {
     }
 
     pub(crate) fn content(&self) -> Option<FileContent> {
-        match fs::read(&self.0) {
-            Ok(bytes) => Some(FileContent::Bytes(bytes)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => Some(error.into()),
-        }
+        let bytes = atomic_file::read(&self.0).transpose()?;
+        Some(bytes.map_or_else(FileContent::from, FileContent::Bytes))
     }
 
     pub(super) fn bytes(&self) -> usize {
