@@ -112,11 +112,9 @@ impl Server {
     }
 
     pub(crate) fn without_addresses(zone: Zone) -> Self {
-        let (zone, _) = watch::channel(Arc::new(zone));
-        let (stop, _) = watch::channel(false);
         let shared = Arc::new(Shared {
-            zone,
-            stop,
+            zone: watch::Sender::new(Arc::new(zone)),
+            stop: watch::Sender::new(false),
             counters: Counters::default(),
             outside_names: OutsideNames::default(),
             reflection_limit: DEFAULT_REFLECTION_LIMIT.into(),

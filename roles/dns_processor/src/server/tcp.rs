@@ -139,13 +139,12 @@ impl OpenConnections {
         let candidates = self.connections.values().filter(can_be_closed);
         let longest_idle = candidates
             .min_by_key(|connection| connection.last_activity.last.load(Ordering::Relaxed));
-        let Some(id) = longest_idle.map(|connection| connection.task.id()) else {
+        let Some(task) = longest_idle.map(|connection| connection.task.clone()) else {
             return false;
         };
-        let closed = self.connections.remove(&id);
-        closed
-            .inspect(|connection| connection.task.abort())
-            .is_some()
+        task.abort();
+        self.connections.remove(&task.id());
+        true
     }
 }
 
