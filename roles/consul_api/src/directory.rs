@@ -302,11 +302,6 @@ impl Directory {
         hosts.into_iter().collect()
     }
 
-    #[cfg(feature = "io")]
-    pub(crate) fn host(&self, node: NodeId) -> Option<&Arc<Host>> {
-        self.by_id.get(&node)
-    }
-
     fn update_host(&mut self, view: &View, node: NodeId) {
         let catalog = CatalogHost::last_known(view, node).or_else(|| CatalogHost::of(view, node));
         let datacenter = self.datacenters.of_host(view, node);

@@ -34,7 +34,7 @@ impl Indexer {
         let index = (now.as_millis() as u64 * INDEXES_PER_MILLISECOND).max(self.indexed.index + 1);
         for (node, _, host) in differences(&self.plain.by_id, &next.by_id) {
             let host = host.map(|host| {
-                let indexes = indexes_of(host, self.indexed.host(*node), index);
+                let indexes = indexes_of(host, self.indexed.by_id.get(node), index);
                 Arc::new(Host {
                     indexes,
                     ..Host::clone(host)
@@ -117,7 +117,7 @@ mod tests {
         let mut indexer = Indexer::default();
         let mut advance = |directory, seconds| {
             let indexed = indexer.advance(directory, Duration::from_secs(seconds));
-            let host = indexed.host(NodeId::NONE).unwrap();
+            let host = indexed.by_id.get(&NodeId::NONE).unwrap();
             (indexed.index, host.indexes.of_instance("web"))
         };
         let (_, first) = advance(directory(80, None), 100);

@@ -224,7 +224,7 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
     let own_id = request.agent_view(AGENT_SERVICES_GRANT)?.node;
     let mut directory = request.directory.clone();
     loop {
-        let known_host = directory.borrow_and_update().host(own_id).cloned();
+        let known_host = directory.borrow_and_update().by_id.get(&own_id).cloned();
         let instance = match own_host(request).await?.instances.remove(id) {
             // The service of the voters is in the catalog, but not among the agent's services.
             Some(instance) if id != VOTER_SERVICE => instance,
@@ -235,7 +235,7 @@ pub(super) async fn service(request: &Request<'_>, id: &str) -> Reply {
         if request.text("hash") == Some(&content_hash) {
             let deadline = request.deadline()?;
             let change =
-                directory.wait_for(|directory| directory.host(own_id) != known_host.as_ref());
+                directory.wait_for(|directory| directory.by_id.get(&own_id) != known_host.as_ref());
             if matches!(timeout_at(deadline, change).await, Ok(Ok(_))) {
                 continue;
             }
