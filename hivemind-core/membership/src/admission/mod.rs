@@ -27,19 +27,16 @@ use std::net::SocketAddr;
 
 use hivemind_types::Symptom;
 use hivemind_types::ids::{NodeId, PublicKey};
-use hivemind_types::time::Time;
 use hivemind_types::wire::command::Refusal;
-use hivemind_types::wire::control_operation::ControlOperation;
-use hivemind_types::wire::member_info::MemberInfo;
 
 use self::client::Client;
-use self::own_membership::{NodeProfile, OwnMembership, Phase};
+use self::own_membership::{OwnMembership, Phase};
 pub use self::refused_joins::RefusedJoins;
 pub use self::refused_ships::RefusedShips;
-use self::return_announcement::ReturnAnnouncement;
+pub use self::return_announcement::ReturnAnnouncement;
 use self::server::Server;
 pub use self::server::notify_copy;
-use self::settings_update::SettingsUpdate;
+pub use self::settings_update::SettingsUpdate;
 use crate::context::Context;
 use crate::event_source::EventSource;
 use crate::protocol::message::ClusterSnapshot;
@@ -79,8 +76,10 @@ pub enum Output {
 pub struct Admission {
     client: Client,
     server: Server,
-    return_announcement: ReturnAnnouncement,
-    settings_update: SettingsUpdate,
+    /// Tells the cluster that this node is back, and at which addresses.
+    pub return_announcement: ReturnAnnouncement,
+    /// Tells the cluster the roles, the vote and the features of this node.
+    pub settings_update: SettingsUpdate,
     /// The node is known to be a member still: it bootstrapped the cluster, its join was granted,
     /// another member said so, or a quorum follows it.
     membership_confirmed: bool,
@@ -162,50 +161,5 @@ impl Admission {
         if own.phase == Phase::Member && !own.is_degraded && state.is_voter(ctx.node) {
             self.announce_generation(state, ctx);
         }
-    }
-
-    /// The node has announced its next restart, so it must not report that one as finished.
-    pub fn on_restart_proposed(&mut self) {
-        self.return_announcement.next_restart_announced = true;
-    }
-
-    /// The operations that tell the cluster that this node is back, and at which addresses.
-    pub fn announce_return(
-        &mut self,
-        own: &OwnMembership<'_>,
-        ctx: &Context<'_>,
-    ) -> Vec<ControlOperation> {
-        self.return_announcement.start(own, ctx)
-    }
-
-    /// Those of them that are due again. `is_pending`: the node still waits for the outcome of the
-    /// last ones.
-    pub fn repeat_return(
-        &mut self,
-        is_pending: bool,
-        own: &OwnMembership<'_>,
-        ctx: &Context<'_>,
-    ) -> Vec<ControlOperation> {
-        self.return_announcement.repeat(is_pending, own, ctx)
-    }
-
-    /// The operation that tells the cluster the roles, the vote and the features of this node, if
-    /// one is due.
-    pub fn announce_settings(
-        &mut self,
-        own: &OwnMembership<'_>,
-        ctx: &Context<'_>,
-    ) -> Option<ControlOperation> {
-        self.settings_update.next_command(own, ctx)
-    }
-
-    /// The cluster has refused an operation that this node proposed for itself.
-    pub fn on_announcement_refused(&mut self, refusal: Refusal, now: Time) {
-        self.settings_update.on_refused(refusal, now);
-    }
-
-    /// Which settings the cluster does not admit, and what to do.
-    pub fn problem(&self, profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
-        self.settings_update.problem(profile, member)
     }
 }

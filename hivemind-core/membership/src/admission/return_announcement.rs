@@ -6,22 +6,19 @@ use hivemind_types::wire::control_operation::ControlOperation;
 use super::own_membership::OwnMembership;
 use crate::context::Context;
 
+/// The progress of the announcement that this node is back.
 #[derive(Debug, Default)]
-pub(super) struct ReturnAnnouncement {
+pub struct ReturnAnnouncement {
     /// When it was last proposed. `None` once the cluster state includes all of it.
     proposed_at: Option<Time>,
     /// This process has announced its next restart, and must not report that one as finished.
-    pub(super) next_restart_announced: bool,
+    pub next_restart_announced: bool,
 }
 
 impl ReturnAnnouncement {
     /// Returns the commands that announce everything that the cluster state does not yet say about
     /// this node.
-    pub(super) fn start(
-        &mut self,
-        own: &OwnMembership<'_>,
-        ctx: &Context<'_>,
-    ) -> Vec<ControlOperation> {
+    pub fn start(&mut self, own: &OwnMembership<'_>, ctx: &Context<'_>) -> Vec<ControlOperation> {
         self.proposed_at = Some(ctx.now.time);
         self.missing_commands(own, ctx)
     }
@@ -33,7 +30,9 @@ impl ReturnAnnouncement {
     /// happens if a restart that was announced before this start is committed only now, for example
     /// after the whole cluster was stopped, or if a process on a copy of the data directory
     /// announced its own addresses.
-    pub(super) fn repeat(
+    ///
+    /// `is_pending`: the node still waits for the outcome of the last commands.
+    pub fn repeat(
         &mut self,
         is_pending: bool,
         own: &OwnMembership<'_>,

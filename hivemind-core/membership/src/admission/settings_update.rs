@@ -28,8 +28,9 @@ const REFUSED_RETRY: Duration = Duration::from_secs(5);
 /// restart needs no quorum.
 const WATCH_GRACE: Duration = Duration::from_secs(60);
 
+/// When this node proposes its settings next, and which of them the cluster has refused.
 #[derive(Debug, Default)]
-pub(super) struct SettingsUpdate {
+pub struct SettingsUpdate {
     /// When the settings were first compared with the membership.
     first_at: Option<Time>,
     /// The earliest time of the next proposal.
@@ -50,7 +51,7 @@ pub(super) struct SettingsUpdate {
 
 impl SettingsUpdate {
     /// The command that makes the membership equal to the settings, without what was refused.
-    pub(super) fn next_command(
+    pub fn next_command(
         &mut self,
         own: &OwnMembership<'_>,
         ctx: &Context<'_>,
@@ -112,7 +113,7 @@ impl SettingsUpdate {
     }
 
     /// The cluster refused a proposal of this node.
-    pub(super) fn on_refused(&mut self, refusal: Refusal, now: Time) {
+    pub fn on_refused(&mut self, refusal: Refusal, now: Time) {
         match refusal {
             Refusal::RoleNotAdmitted { role } | Refusal::KindNotAdmitted { role, .. } => {
                 self.refused_roles.insert(role);
@@ -129,7 +130,7 @@ impl SettingsUpdate {
     }
 
     /// What the cluster does not admit, and what to do.
-    pub(super) fn problem(&self, profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
+    pub fn problem(&self, profile: &NodeProfile, member: &MemberInfo) -> Option<String> {
         self.refused_at?;
         self.site_problem(member)
             .or_else(|| Self::role_problem(profile, member))

@@ -38,10 +38,11 @@ impl Machine {
             self.with_copies(RegionCopies::continue_moves);
             self.with_copies(RegionCopies::review_copies);
             let is_pending = self.requests.has_own_proposal();
-            for command in
-                self.admission
-                    .repeat_return(is_pending, &own_membership!(self), &context!(self))
-            {
+            for command in self.admission.return_announcement.repeat(
+                is_pending,
+                &own_membership!(self),
+                &context!(self),
+            ) {
                 self.propose(command, ProposalOrigin::Node);
             }
             self.announce_settings();
@@ -82,7 +83,11 @@ impl Machine {
             profile: reduced.as_ref().unwrap_or(&self.profile),
             ..own_membership!(self)
         };
-        if let Some(command) = self.admission.announce_settings(&own, &context!(self)) {
+        if let Some(command) = self
+            .admission
+            .settings_update
+            .next_command(&own, &context!(self))
+        {
             self.propose(command, ProposalOrigin::Node);
         }
     }

@@ -189,7 +189,8 @@ impl Machine {
         self.views.changed.merge(ViewChanges::everything());
         for command in self
             .admission
-            .announce_return(&own_membership!(self), &context!(self))
+            .return_announcement
+            .start(&own_membership!(self), &context!(self))
         {
             self.propose(command, ProposalOrigin::Node);
         }

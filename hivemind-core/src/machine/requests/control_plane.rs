@@ -101,7 +101,7 @@ impl Machine {
             self.admission.on_leave_proposed();
         }
         if announces_restart {
-            self.admission.on_restart_proposed();
+            self.admission.return_announcement.next_restart_announced = true;
         }
         self.control_requests().send_due();
     }
@@ -178,7 +178,8 @@ impl Machine {
             ProposalOrigin::Node => {
                 if let Outcome::Refused(refusal) = outcome {
                     self.admission
-                        .on_announcement_refused(refusal, self.now.time);
+                        .settings_update
+                        .on_refused(refusal, self.now.time);
                 }
             }
         }

@@ -434,6 +434,7 @@ impl ProblemFinder<'_> {
         let reduced = self.copies.profile_during_repair(&self.host);
         let refused = self
             .admission
+            .settings_update
             .problem(reduced.as_ref().unwrap_or(self.host.own.profile), member);
         problems.extend(named(ProblemKind::NotAdmitted, "not-admitted", refused));
         problems
