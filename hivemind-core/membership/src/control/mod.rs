@@ -79,7 +79,6 @@ pub use health::follower_health::VoterProblem;
 use leader::Leader;
 pub use leader::gate::blockers as gate_blockers;
 pub use output::Output;
-pub use prebuilt_state::PrebuiltState;
 pub use state::snapshot_format::NEWEST_VERSION as SNAPSHOT_VERSION;
 pub use state::{ReplicatedState, replay};
 
@@ -131,20 +130,9 @@ pub struct ControlPlane {
 
 impl ControlPlane {
     /// Bootstraps a cluster. `first` becomes its only member, with the id 1.1, and its only voter.
-    /// It becomes the leader as soon as this state is durable.
+    /// It becomes the leader as soon as this state is durable. The node has installed
+    /// `state_machines`, and has `admissions` if it starts with a bootstrap token.
     pub fn bootstrap(
-        cluster: ClusterId,
-        tag: u64,
-        first: MemberInfo,
-        seed: u64,
-        ctx: &mut Context<'_>,
-    ) -> ControlPlane {
-        ControlPlane::bootstrap_with(cluster, tag, first, BTreeSet::new(), None, seed, ctx)
-    }
-
-    /// Like [`ControlPlane::bootstrap`], for a node that has installed these state machines, or
-    /// has a bootstrap token.
-    pub fn bootstrap_with(
         cluster: ClusterId,
         tag: u64,
         mut first: MemberInfo,

@@ -1,26 +1,19 @@
 //! Creates the replicated state of a cluster with many members at once, for simulations and
 //! benchmarks.
 
-use hivemind_raft::bootstrap_log;
-use hivemind_types::cluster_state::{ClusterState, NeighborhoodLimits};
+use hivemind_types::cluster_state::NeighborhoodLimits;
 use hivemind_types::ids::{ClusterId, Epoch, Index, NeighborhoodId, NodeId};
 use hivemind_types::wire::access::AdmissionPolicy;
 use hivemind_types::wire::event::{Event, VotingStatus};
 use hivemind_types::wire::member_info::MemberInfo;
 
 use super::state::ReplicatedState;
-use crate::storage::RecoveredRaftLog;
 
-/// The replicated state of a cluster that already has members and voters.
-pub struct PrebuiltState {
-    state: ReplicatedState,
-}
-
-impl PrebuiltState {
+impl ReplicatedState {
     /// Creates a state as if `first` had bootstrapped the cluster and `others` had joined. The
     /// first `voters` members are voters. Members get their ids in this order, from 1.1. Full
     /// neighborhoods are split.
-    pub fn new(
+    pub fn prebuilt(
         cluster: ClusterId,
         epoch: Epoch,
         limits: NeighborhoodLimits,
@@ -62,16 +55,6 @@ impl PrebuiltState {
                 }
             }
         }
-        PrebuiltState { state }
-    }
-
-    /// The cluster state after all these events.
-    pub fn cluster_state(&self) -> &ClusterState {
-        &self.state.cluster_state
-    }
-
-    /// The Raft log that each voter has on disk: only a snapshot.
-    pub fn log(&self) -> RecoveredRaftLog {
-        bootstrap_log(self.state.clone())
+        state
     }
 }

@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use hivemind_membership::control;
+use hivemind_membership::control::ReplicatedState;
 use hivemind_membership::storage::{
     CHECKPOINT_KEY, CLUSTER_STATE_KEY, Identity, RecoveredRaftLog, RecoveredState, config_key,
 };
+use hivemind_raft::bootstrap_log;
 
 use crate::cluster_state::{ClusterState, NeighborhoodLimits};
 use crate::ids::{BootNonce, Epoch, GroupId, NodeId, Seq};
@@ -48,8 +49,8 @@ impl PrebuiltCluster {
             tag: bootstrap.tag,
         };
         let prebuilt =
-            control::PrebuiltState::new(bootstrap.cluster, epoch, limits, first, others, voters);
-        let cluster_state = prebuilt.cluster_state().clone();
+            ReplicatedState::prebuilt(bootstrap.cluster, epoch, limits, first, others, voters);
+        let cluster_state = prebuilt.cluster_state.clone();
         let position = cluster_state.position();
         let voter = NodeId::new(1, 1);
         let digest = Checkpoint::digest(
@@ -69,7 +70,7 @@ impl PrebuiltCluster {
             signature,
         };
         PrebuiltCluster {
-            raft_log: prebuilt.log(),
+            raft_log: bootstrap_log(prebuilt),
             checkpoint: codec::encode(&checkpoint).into(),
             full_state: codec::encode(&cluster_state).into(),
             cluster_state,

@@ -395,7 +395,7 @@ impl Machine {
         };
         self.identity = Some(identity.clone());
         let first = first_member(&self.profile, self.keys.public(), &self.settings);
-        let mut control = ControlPlane::bootstrap_with(
+        let mut control = ControlPlane::bootstrap(
             bootstrap.cluster,
             bootstrap.tag,
             first,

@@ -297,6 +297,8 @@ impl Network {
                 ClusterId(7),
                 9,
                 first_member(),
+                Default::default(),
+                None,
                 seed,
                 ctx,
             ))
