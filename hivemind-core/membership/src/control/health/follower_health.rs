@@ -21,16 +21,6 @@ use crate::control::ControlGroup;
 use crate::protocol::frame::Channel;
 use crate::protocol::message::MembershipMessage;
 
-struct FollowerStatus {
-    node: NodeId,
-    /// Whether it responded recently, or announced a restart.
-    has_answered: bool,
-    /// Whether it has all entries that the leader had at the previous update, or announced a
-    /// restart.
-    is_up_to_date: bool,
-    progress: Progress,
-}
-
 #[derive(Debug)]
 struct Follower {
     since: Time,
@@ -70,38 +60,15 @@ impl FollowerHealth {
             .keys()
             .copied()
             .filter(|node| *node != group.node());
-        let statuses: Vec<FollowerStatus> = others
-            .map(|node| {
-                let is_restarting = cluster_state.is_restarting(node, time);
-                FollowerStatus {
-                    node,
-                    has_answered: is_restarting || group.has_answered(node),
-                    is_up_to_date: is_restarting || group.progress(node).matched >= self.last_index,
-                    progress: group.progress(node),
-                }
-            })
-            .collect();
         let limit = ctx.settings.control.voter_degraded_after;
         let before = self.lagging(limit, ctx.now.time);
         self.demoted_at
             .retain(|node, _| cluster_state.is_member(*node));
-        self.update(statuses, ctx.now.time);
-        self.last_index = group.last_index();
-        for node in self.lagging(limit, ctx.now.time).difference(&before) {
-            ctx.report(Report::NotFollowing { node: *node });
-        }
-    }
-
-    fn update(&mut self, statuses: Vec<FollowerStatus>, now: Time) {
-        let mut before = std::mem::take(&mut self.followers);
-        for FollowerStatus {
-            node,
-            has_answered,
-            is_up_to_date,
-            progress,
-        } in statuses
-        {
-            let mut follower = before.remove(&node).unwrap_or(Follower {
+        let now = ctx.now.time;
+        let mut former = std::mem::take(&mut self.followers);
+        for node in others {
+            let progress = group.progress(node);
+            let mut follower = former.remove(&node).unwrap_or(Follower {
                 since: now,
                 furthest: progress,
                 last_following: now,
@@ -110,19 +77,21 @@ impl FollowerHealth {
                 matched: progress.matched.max(follower.furthest.matched),
                 received: progress.received.max(follower.furthest.received),
             };
-            if has_answered && (is_up_to_date || furthest != follower.furthest) {
+            // It has all entries that the leader had at the previous check, or is catching up.
+            let follows = progress.matched >= self.last_index || furthest != follower.furthest;
+            if cluster_state.is_restarting(node, time) || (group.has_answered(node) && follows) {
                 follower.last_following = now;
             }
             follower.furthest = furthest;
             self.followers.insert(node, follower);
         }
-        if !before.is_empty()
-            || self
-                .followers
-                .values()
-                .any(|follower| follower.since == now)
-        {
+        let has_new = self.followers.values().any(|one| one.since == now);
+        if has_new || !former.is_empty() {
             self.changed = now;
+        }
+        self.last_index = group.last_index();
+        for node in self.lagging(limit, ctx.now.time).difference(&before) {
+            ctx.report(Report::NotFollowing { node: *node });
         }
     }
 

@@ -70,10 +70,6 @@ impl BlockedProposals {
         &mut self,
         matches: impl Fn(&BlockedProposal) -> bool,
     ) -> Vec<BlockedProposal> {
-        let (taken, kept) = std::mem::take(&mut self.blocked)
-            .into_iter()
-            .partition(matches);
-        self.blocked = kept;
-        taken
+        self.blocked.extract_if(.., |one| matches(one)).collect()
     }
 }
