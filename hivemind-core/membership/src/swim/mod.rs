@@ -81,6 +81,8 @@ pub enum Output {
 }
 
 /// Failure detection of one node.
+///
+/// It starts with [`Membership::enter_neighborhood`], once the node is a member.
 #[derive(Default)]
 #[doc(alias = "Swim", alias = "FailureDetector")]
 pub struct Membership {
@@ -461,26 +463,12 @@ impl Membership {
             .copied()
             .filter(|node| !self.is_neighbor(*node) && !is_keepalive(node))
             .collect();
-        if !self.voters.contains(&ctx.node) {
-            // Only voters probe members of other neighborhoods.
-            remote
-                .into_iter()
-                .for_each(|node| self.end_probe(node, ctx));
-            self.neighborhood_monitor.handle_timer(
-                round,
-                |node| self.unreachable.contains(&node),
-                &self.voters,
-                0,
-                cluster_state,
-                ctx,
-            );
-            return;
-        }
-        for &node in remote
-            .iter()
-            .filter(|node| cluster_state.is_dormant(**node))
-        {
-            self.end_probe(node, ctx);
+        // Only voters probe members of other neighborhoods.
+        let is_voter = self.voters.contains(&ctx.node);
+        for &node in &remote {
+            if !is_voter || cluster_state.is_dormant(node) {
+                self.end_probe(node, ctx);
+            }
         }
         let capacity = MAX_REMOTE_PROBES.saturating_sub(remote.len());
         let probes = self.neighborhood_monitor.handle_timer(
