@@ -12,7 +12,6 @@ use hivemind_types::time::Time;
 use hivemind_types::wire::codec;
 use hivemind_types::wire::command::{Outcome, Refusal};
 use hivemind_types::wire::member_info::SignedJoin;
-use hivemind_types::wire::recovery::SignedRecovery;
 
 use super::own_membership::{OwnMembership, Phase};
 use super::snapshot_transfer::{SnapshotSender, chunk_size};
@@ -256,11 +255,7 @@ impl Admission {
         } else {
             ResumeResponse::Accepted
         };
-        send(
-            peer,
-            AdmissionMessage::ResumeResponse { node: from, answer },
-            ctx,
-        );
+        respond(peer, from, answer, ctx);
     }
 
     /// A member needs a snapshot, because events that it lacks were compacted.
@@ -337,27 +332,13 @@ impl Admission {
                 EventsMessage::Push(batch),
             );
         }
-        send(
-            peer,
-            AdmissionMessage::ResumeResponse {
-                node: from,
-                answer: ResumeResponse::NotAMember,
-            },
-            ctx,
-        );
+        respond(peer, from, ResumeResponse::NotAMember, ctx);
     }
 
     /// Notifies a member that the events that it lacks were compacted.
     pub fn notify_must_resync(&mut self, from: NodeId, peer: PublicKey, ctx: &mut Context<'_>) {
         if self.may_notify(peer, ctx.now.time) {
-            send(
-                peer,
-                AdmissionMessage::ResumeResponse {
-                    node: from,
-                    answer: ResumeResponse::MustResync,
-                },
-                ctx,
-            );
+            respond(peer, from, ResumeResponse::MustResync, ctx);
         }
     }
 
@@ -378,28 +359,16 @@ impl Admission {
         let Some(own_epoch) = own.epoch else { return };
         match epoch.history().cmp(&own_epoch.history()) {
             Ordering::Less if own.phase == Phase::Member && !own.is_degraded => {
-                if let Some(recovery) = own.cluster_state.and_then(ClusterState::recovery) {
-                    self.notify_new_generation(peer, recovery.clone(), ctx);
+                if let Some(recovery) = own.cluster_state.and_then(ClusterState::recovery)
+                    && self.may_notify(peer, ctx.now.time)
+                {
+                    // The peer is of a former generation, and learns that the cluster was recovered.
+                    let notice = AdmissionMessage::NewGeneration(Box::new(recovery.clone()));
+                    send(peer, notice, ctx);
                 }
             }
             Ordering::Greater => self.show_generation(peer, ctx),
             Ordering::Less | Ordering::Equal => {}
-        }
-    }
-
-    /// Tells a node of the former generation that the cluster was recovered.
-    fn notify_new_generation(
-        &mut self,
-        peer: PublicKey,
-        recovery: SignedRecovery,
-        ctx: &mut Context<'_>,
-    ) {
-        if self.may_notify(peer, ctx.now.time) {
-            send(
-                peer,
-                AdmissionMessage::NewGeneration(Box::new(recovery)),
-                ctx,
-            );
         }
     }
 
@@ -487,18 +456,16 @@ impl Admission {
 
 /// Tells the process with this start that it runs on a copy of another one's data directory.
 pub fn notify_copy(node: NodeId, boot: BootNonce, peer: PublicKey, ctx: &mut Context<'_>) {
-    send(
-        peer,
-        AdmissionMessage::ResumeResponse {
-            node,
-            answer: ResumeResponse::DuplicateId { boot },
-        },
-        ctx,
-    );
+    respond(peer, node, ResumeResponse::DuplicateId { boot }, ctx);
 }
 
 fn postpone_join(peer: PublicKey, nonce: u64, ctx: &mut Context<'_>) {
     send(peer, AdmissionMessage::RetryLater { nonce }, ctx);
+}
+
+/// Tells `peer` what has become of its membership as `node`.
+fn respond(peer: PublicKey, node: NodeId, answer: ResumeResponse, ctx: &mut Context<'_>) {
+    send(peer, AdmissionMessage::ResumeResponse { node, answer }, ctx);
 }
 
 /// Names the voters, which know the full cluster state.

@@ -98,6 +98,18 @@ fn children(ring: &[NodeId], root: NodeId, parent: NodeId, fanout: usize) -> Vec
         .collect()
 }
 
+/// Offers a config outside of a broadcast, so the offer names no root.
+pub(super) fn offer(to: NodeId, entry: HeldConfig, ctx: &mut Context<'_>) {
+    ctx.transmit(
+        to,
+        Channel::Ordered,
+        ConfigsMessage::Offer {
+            entry,
+            root: NodeId::NONE,
+        },
+    );
+}
+
 impl Configs {
     /// Stores an offered config, acknowledges it, and forwards it if this node is a subscriber.
     pub(super) fn handle_offer(
@@ -112,11 +124,7 @@ impl Configs {
         let offered = entry.config.config.version();
         let is_news = self.insert(entry, Some(sender), cluster, ctx) == Ok(true);
         let version = self.store.version(member).copied();
-        ctx.transmit(
-            sender,
-            Channel::Ordered,
-            ConfigsMessage::Stored { member, version },
-        );
+        self.report_version(sender, member, ctx);
         if version == Some(offered) {
             let root = if root.is_none() { ctx.node } else { root };
             self.forward(member, root, is_news, cluster, ctx);
@@ -137,11 +145,7 @@ impl Configs {
         if version.is_some_and(|version| version >= advertised)
             || !self.store.hash_tree().includes(member)
         {
-            ctx.transmit(
-                sender,
-                Channel::Ordered,
-                ConfigsMessage::Stored { member, version },
-            );
+            self.report_version(sender, member, ctx);
             if version == Some(advertised) {
                 self.forward(member, root, false, cluster, ctx);
             }

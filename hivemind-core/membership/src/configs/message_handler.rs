@@ -97,15 +97,7 @@ impl Configs {
                 true
             }
             ConfigsMessage::SeqRequest => {
-                let version = self.store.version(sender).copied();
-                ctx.transmit(
-                    sender,
-                    Channel::Ordered,
-                    ConfigsMessage::Stored {
-                        member: sender,
-                        version,
-                    },
-                );
+                self.report_version(sender, sender, ctx);
                 true
             }
         };
@@ -129,6 +121,13 @@ impl Configs {
         if let Some(member) = cluster.state.member(sender) {
             ctx.report_dropped(member.key, DropReason::Invalid(why));
         }
+    }
+
+    /// Tells `to` which version of the config of `member` this node has.
+    pub(super) fn report_version(&self, to: NodeId, member: NodeId, ctx: &mut Context<'_>) {
+        let version = self.store.version(member).copied();
+        let stored = ConfigsMessage::Stored { member, version };
+        ctx.transmit(to, Channel::Ordered, stored);
     }
 
     /// Fetches the configs of `members` from `source`, unless they are being fetched from another

@@ -3,10 +3,9 @@
 
 use hivemind_types::ids::NodeId;
 
+use super::broadcast_tree::offer;
 use super::{ClusterContext, Configs, placement};
 use crate::context::Context;
-use crate::protocol::frame::Channel;
-use crate::protocol::message::ConfigsMessage;
 
 impl Configs {
     /// After a start, asks neighbors for the configs that this node must hold as a replica, and
@@ -40,11 +39,7 @@ impl Configs {
                 .take(ctx.settings.configs.offer_neighbors)
                 .filter(|&node| node != own)
             {
-                let offer = ConfigsMessage::Offer {
-                    entry: entry.clone(),
-                    root: NodeId::NONE,
-                };
-                ctx.transmit(node, Channel::Ordered, offer);
+                offer(node, entry.clone(), ctx);
             }
         }
     }

@@ -12,6 +12,7 @@ use hivemind_types::wire::host_config::{
     ANNOUNCED_SECTION, CONFIG_LIMIT, ConfigVersion, HeldConfig, HostConfig, Section, SignedConfig,
 };
 
+use super::broadcast_tree::offer;
 use super::{ClusterContext, Configs, Output, placement};
 use crate::context::timers::Timer;
 use crate::context::{Context, Report};
@@ -201,14 +202,7 @@ impl Configs {
                 member: ctx.node,
                 config: SignedConfig::clone(&signed),
             };
-            ctx.transmit(
-                recipient,
-                Channel::Ordered,
-                ConfigsMessage::Offer {
-                    entry,
-                    root: NodeId::NONE,
-                },
-            );
+            offer(recipient, entry, ctx);
         }
     }
 

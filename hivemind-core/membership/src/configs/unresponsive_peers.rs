@@ -31,16 +31,11 @@ impl UnresponsivePeers {
     /// Marks nodes as unresponsive if their response is late by more than `timeout`. Returns the
     /// newly marked ones.
     pub(super) fn expire(&mut self, now: Time, timeout: Duration, links: &Links) -> Vec<NodeId> {
-        let late: Vec<NodeId> = self
-            .waiting_since
-            .iter()
-            .filter(|(node, since)| now > links.get(**node).overdue_at(**since, timeout))
-            .map(|(node, _)| *node)
-            .collect();
-        for node in &late {
-            self.waiting_since.remove(node);
-        }
-        late.into_iter()
+        let is_late =
+            |node: &NodeId, since: &mut Time| now > links.get(*node).overdue_at(*since, timeout);
+        self.waiting_since
+            .extract_if(.., is_late)
+            .map(|(node, _)| node)
             .filter(|node| self.unresponsive.insert(*node))
             .collect()
     }

@@ -17,10 +17,10 @@ use hivemind_types::wire::host_config::{CompactConfigVersion, HeldConfig};
 use super::sync::FOLLOW_TIME;
 use super::used_parts::{MAX_BUCKETS, bucket_of, bucket_sums};
 use crate::configs::Configs;
+use crate::configs::broadcast_tree::offer;
 use crate::configs::store::approximate_size;
 use crate::context::{Context, DropReason};
 use crate::protocol::frame::Channel;
-use crate::protocol::message::ConfigsMessage;
 use crate::protocol::node_message::NodeMessage;
 use crate::protocol::node_message::ship::{Differences, Follow, ShipMessage};
 
@@ -177,15 +177,4 @@ impl Configs {
             }
         }
     }
-}
-
-fn offer(follower: NodeId, entry: HeldConfig, ctx: &mut Context<'_>) {
-    ctx.transmit(
-        follower,
-        Channel::Ordered,
-        ConfigsMessage::Offer {
-            entry,
-            root: NodeId::NONE,
-        },
-    );
 }
