@@ -185,10 +185,10 @@ pub(super) fn expire(
     let Some(known) = due else { return Ok(None) };
     if known.has_expired(now) {
         let event = Event::CredentialsChanged(CredentialChange::Revoked { id });
-        return Ok(Some(DecidedEvent {
+        return Ok(Some(DecidedEvent::new(
             event,
-            detail: Some(EventDetail::CredentialExpired),
-        }));
+            EventDetail::CredentialExpired,
+        )));
     }
     replace_terms(
         cluster_state,
@@ -228,10 +228,10 @@ fn replace_terms(
             },
         }
     };
-    Ok(Some(DecidedEvent {
-        event: Event::CredentialsChanged(change),
-        detail: Some(EventDetail::CredentialTerms { hash, terms }),
-    }))
+    Ok(Some(DecidedEvent::new(
+        Event::CredentialsChanged(change),
+        EventDetail::CredentialTerms { hash, terms },
+    )))
 }
 
 /// A credential that can have terms. The hold on a feature cannot.

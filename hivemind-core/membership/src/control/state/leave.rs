@@ -59,12 +59,12 @@ impl ReplicatedState {
         self.admission
             .enrolled_keys
             .set_last_seen(&key, self.stopped_at(node, &key));
-        Ok(Some(DecidedEvent {
-            event: Event::RestartOverdue { node },
-            detail: Some(EventDetail::Dormant {
+        Ok(Some(DecidedEvent::new(
+            Event::RestartOverdue { node },
+            EventDetail::Dormant {
                 reporters: reporters.to_vec(),
-            }),
-        }))
+            },
+        )))
     }
 
     /// Ends the membership of the chosen dormant members. They stay known as hosts that are down.

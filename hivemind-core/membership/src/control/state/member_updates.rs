@@ -58,10 +58,10 @@ pub(super) fn mark_cut_off(cluster_state: &ClusterState, node: NodeId) -> Detail
     {
         return Ok(None);
     }
-    Ok(Some(DecidedEvent {
-        event: Event::RestartOverdue { node },
-        detail: Some(EventDetail::CutOff),
-    }))
+    Ok(Some(DecidedEvent::new(
+        Event::RestartOverdue { node },
+        EventDetail::CutOff,
+    )))
 }
 
 /// Ends an announced restart. Has no effect if there is none.
@@ -208,8 +208,8 @@ pub(super) fn declare_datacenter(
         member,
         listed: Vec::new(),
     };
-    Ok(Some(DecidedEvent {
+    Ok(Some(DecidedEvent::new(
         event,
-        detail: Some(EventDetail::DatacenterDeclared(datacenter.clone())),
-    }))
+        EventDetail::DatacenterDeclared(datacenter.clone()),
+    )))
 }

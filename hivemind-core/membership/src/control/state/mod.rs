@@ -65,12 +65,23 @@ struct DecidedEvent {
 }
 
 impl DecidedEvent {
-    /// The event with which an ephemeral host is gone.
-    fn departure(event: Event) -> Self {
+    fn new(event: Event, detail: EventDetail) -> Self {
         DecidedEvent {
             event,
-            detail: Some(EventDetail::EphemeralHostGone),
+            detail: Some(detail),
         }
+    }
+
+    fn plain(event: Event) -> Self {
+        DecidedEvent {
+            event,
+            detail: None,
+        }
+    }
+
+    /// The event with which an ephemeral host is gone.
+    fn departure(event: Event) -> Self {
+        DecidedEvent::new(event, EventDetail::EphemeralHostGone)
     }
 }
 
@@ -232,23 +243,16 @@ impl ReplicatedState {
                 credential,
                 ttl,
                 is_for_monitoring,
-            } => {
-                return credentials::issue(
-                    cluster_state,
-                    *id,
-                    credential,
-                    *ttl,
-                    *is_for_monitoring,
-                    now,
-                );
             }
-            ControlOperation::IssueUniqueCredential {
+            | ControlOperation::IssueUniqueCredential {
                 id,
                 credential,
                 ttl,
                 is_for_monitoring,
             } => {
-                credentials::require_free_label(cluster_state, *id, &credential.label)?;
+                if matches!(command, ControlOperation::IssueUniqueCredential { .. }) {
+                    credentials::require_free_label(cluster_state, *id, &credential.label)?;
+                }
                 return credentials::issue(
                     cluster_state,
                     *id,
@@ -388,18 +392,12 @@ impl ReplicatedState {
                 invalid("a leadership transfer is not applied from the log")
             }
         };
-        Ok(decision?.map(|event| DecidedEvent {
-            event,
-            detail: None,
-        }))
+        Ok(decision?.map(DecidedEvent::plain))
     }
 
     /// Appends the event of a command, preceded by a split or followed by a merge where necessary.
     pub(crate) fn commit(&mut self, event: Event) -> Vec<LogEvent> {
-        self.commit_decided(DecidedEvent {
-            event,
-            detail: None,
-        })
+        self.commit_decided(DecidedEvent::plain(event))
     }
 
     fn commit_decided(&mut self, decided: DecidedEvent) -> Vec<LogEvent> {

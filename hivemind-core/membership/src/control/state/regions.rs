@@ -144,10 +144,10 @@ pub(super) fn set_leader_site(
         region: region.clone(),
         site: site.cloned(),
     };
-    Ok(Some(DecidedEvent {
-        event: super::replay::event_of_site(),
-        detail: Some(detail),
-    }))
+    Ok(Some(DecidedEvent::new(
+        super::replay::event_of_site(),
+        detail,
+    )))
 }
 
 pub(super) fn set_voters(

@@ -38,10 +38,10 @@ pub(super) fn declare(
         member,
         listed: Vec::new(),
     };
-    Ok(Some(DecidedEvent {
+    Ok(Some(DecidedEvent::new(
         event,
-        detail: Some(EventDetail::StateMachinesDeclared(names)),
-    }))
+        EventDetail::StateMachinesDeclared(names),
+    )))
 }
 
 /// The first host that asks gets a held replica. The planner could choose one of the lost hosts,
@@ -51,10 +51,7 @@ fn take_over_held_copy(cluster_state: &ClusterState, node: NodeId) -> DetailedDe
         return Ok(None);
     };
     let event = regions::set_voters(cluster_state, group, &BTreeSet::from([node]))?;
-    Ok(event.map(|event| DecidedEvent {
-        event,
-        detail: None,
-    }))
+    Ok(event.map(DecidedEvent::plain))
 }
 
 /// Makes a region of a state machine that has had the voters of the control plane.
@@ -85,10 +82,7 @@ pub(super) fn adopt(
         ..regions::new_region(cluster_state, group, name.clone(), size)?
     };
     let event = regions::change(cluster_state, group, region)?;
-    Ok(event.map(|event| DecidedEvent {
-        event,
-        detail: Some(EventDetail::StateMachineAdopted),
-    }))
+    Ok(event.map(|event| DecidedEvent::new(event, EventDetail::StateMachineAdopted)))
 }
 
 impl ReplicatedState {

@@ -19,10 +19,10 @@ pub(super) fn set(cluster_state: &ClusterState, timing: Timing) -> DetailedDecis
     if cluster_state.timing() == Some(timing) {
         return Ok(None);
     }
-    Ok(Some(DecidedEvent {
-        event: replay::event_of_timing(),
-        detail: Some(EventDetail::TimingChanged(timing)),
-    }))
+    Ok(Some(DecidedEvent::new(
+        replay::event_of_timing(),
+        EventDetail::TimingChanged(timing),
+    )))
 }
 
 pub(super) fn set_time_away(
@@ -40,10 +40,7 @@ pub(super) fn set_time_away(
         site: site.clone(),
         time,
     };
-    Ok(Some(DecidedEvent {
-        event: replay::event_of_site(),
-        detail: Some(detail),
-    }))
+    Ok(Some(DecidedEvent::new(replay::event_of_site(), detail)))
 }
 
 /// Has no effect if the host has returned since the event `down_since`.
@@ -53,10 +50,10 @@ pub(super) fn release_ties(
     down_since: Index,
 ) -> Option<DecidedEvent> {
     let is_still_down = cluster_state.down_hosts().get(&node) == Some(&down_since);
-    is_still_down.then_some(DecidedEvent {
-        event: Event::RestartOverdue { node },
-        detail: Some(EventDetail::TiesReleased),
-    })
+    is_still_down.then_some(DecidedEvent::new(
+        Event::RestartOverdue { node },
+        EventDetail::TiesReleased,
+    ))
 }
 
 pub(super) fn report_reboot(
@@ -72,8 +69,8 @@ pub(super) fn report_reboot(
     {
         return Ok(None);
     }
-    Ok(Some(DecidedEvent {
-        event: Event::Restarted { node },
-        detail: Some(EventDetail::Rebooted(reboot)),
-    }))
+    Ok(Some(DecidedEvent::new(
+        Event::Restarted { node },
+        EventDetail::Rebooted(reboot),
+    )))
 }
