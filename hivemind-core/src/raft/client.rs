@@ -8,7 +8,7 @@ use std::time::Duration;
 use hivemind_membership::context::Context;
 use hivemind_membership::context::timers::Timer;
 
-use super::request_numbers::next_number;
+use super::request_numbers::{next_number, own_id};
 use crate::ids::{Index, NodeId, ProposalId, RequestId};
 use crate::injected_bug::InjectedBug;
 use crate::time::Time;
@@ -256,11 +256,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
 
     fn next_id(&mut self, ctx: &Context<'_>) -> ProposalId {
         self.last_number = next_number(self.last_number, ctx);
-        ProposalId {
-            node: ctx.node,
-            boot: ctx.boot,
-            counter: self.last_number,
-        }
+        own_id(self.last_number, ctx)
     }
 
     fn start_timeout(&mut self, ctx: &mut Context<'_>) -> Time {
@@ -333,11 +329,7 @@ impl<C: Clone, T, R> GroupClient<C, T, R> {
                 (
                     &mut read.attempts,
                     &mut read.deadline,
-                    DueRequest::Read(ProposalId {
-                        node: ctx.node,
-                        boot: ctx.boot,
-                        counter,
-                    }),
+                    DueRequest::Read(own_id(counter, ctx)),
                     true,
                 )
             }

@@ -9,6 +9,7 @@
 
 use hivemind_membership::context::Context;
 
+use crate::ids::ProposalId;
 use crate::injected_bug::InjectedBug;
 use crate::time::Time;
 
@@ -27,4 +28,13 @@ pub(crate) fn next_number(last: u64, ctx: &Context<'_>) -> u64 {
         return last + 1;
     }
     number_at(last, ctx.now.time)
+}
+
+/// The id of a request of this node.
+pub(crate) fn own_id(counter: u64, ctx: &Context<'_>) -> ProposalId {
+    ProposalId {
+        node: ctx.node,
+        boot: ctx.boot,
+        counter,
+    }
 }

@@ -118,15 +118,6 @@ pub(crate) fn is_about_wait_queue(group: GroupId, query: &Query) -> bool {
     !query.is_linearizable && wire::is_about_wait_queue(&query.request.body) && group.has_records()
 }
 
-/// The id of a request of this node.
-pub(super) fn own_id(counter: u64, ctx: &Context<'_>) -> ProposalId {
-    ProposalId {
-        node: ctx.node,
-        boot: ctx.boot,
-        counter,
-    }
-}
-
 /// Addresses a message of a replica. Those about a single command need no feature, and take the
 /// usual channel.
 pub(crate) fn wrap(

@@ -15,15 +15,13 @@ use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::batching::Batching;
 use super::delivery::{Delivery, Finding, Step};
-use super::message::{
-    ChannelMessage as _, MAX_STATUS_QUERIES, is_about_wait_queue, own_id, take_frame,
-};
+use super::message::{ChannelMessage as _, MAX_STATUS_QUERIES, is_about_wait_queue, take_frame};
 use super::voter_choice::Voters;
 use super::watches::{WatchOutput, Watches};
 use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::node_message::channel::{Lane, Query, Request, Status};
 use crate::raft::client::NextCheck;
-use crate::raft::request_numbers::number_at;
+use crate::raft::request_numbers::{number_at, own_id};
 use crate::time::Time;
 use crate::wire::codec;
 

@@ -17,12 +17,12 @@ use hivemind_membership::protocol::message::GroupRequest;
 use hivemind_records::query_queue::QUERY_WAIT;
 
 use super::held_watches::{WATCH_TIME, next_wait};
-use super::message::{ChannelMessage as _, MAX_STATUS_QUERIES, own_id};
+use super::message::{ChannelMessage as _, MAX_STATUS_QUERIES};
 use super::voter_choice::Voters;
 use crate::ids::{NodeId, RequestId};
 use crate::node_message::channel::{Lane, Request, Status};
 use crate::raft::client::{NextCheck, response_time};
-use crate::raft::request_numbers::next_number;
+use crate::raft::request_numbers::{next_number, own_id};
 use crate::time::Time;
 use crate::wire::codec;
 

@@ -19,7 +19,7 @@ use hivemind_membership::protocol::message::{GroupMessage, GroupOutcome, GroupRe
 
 use super::batching::Batching;
 use super::delivery::{Delivery, Finding, SLOW_ROUND_TRIP, Step};
-use super::message::{ChannelMessage as _, own_id, wrap};
+use super::message::{ChannelMessage as _, wrap};
 use super::voter_choice::Voters;
 use crate::ids::{NodeId, ProposalId, RequestId};
 use crate::keys::{self, Purpose};
@@ -30,7 +30,7 @@ use crate::node_message::batch::{
 use crate::node_message::channel::{BatchInquiry, Lane, Request, Status};
 use crate::node_message::items::{ITEM_OVERHEAD, ItemWriter};
 use crate::raft::client::NextCheck;
-use crate::raft::request_numbers::next_number;
+use crate::raft::request_numbers::{next_number, own_id};
 use crate::time::Time;
 use crate::wire::codec;
 use crate::wire::command::Proposal;

@@ -19,10 +19,11 @@ use imbl::OrdSet;
 
 use crate::cluster_state::ClusterState;
 use crate::groups::{CopyState, GroupHealth, Groups, probe};
-use crate::ids::{GroupId, NodeId, ProposalId};
+use crate::ids::{GroupId, NodeId};
 use crate::machine::Phase;
 use crate::node_message::comparison::{ComparisonMessage, ComparisonStatus};
 use crate::node_message::{ControlGroupMessage, NodeMessage, PeerMessage};
+use crate::raft::request_numbers::own_id;
 use crate::regions::GLOBAL;
 
 /// The reads of surveys have counters from this value on. The middle bits number the survey, and
@@ -126,11 +127,7 @@ impl Surveys {
         {
             // Without a leader, only the first read shows whether the voter has a replica.
             for is_linearizable in [false, true] {
-                let id = ProposalId {
-                    node: ctx.node,
-                    boot: ctx.boot,
-                    counter: survey.next_counter(id, is_linearizable),
-                };
+                let id = own_id(survey.next_counter(id, is_linearizable), ctx);
                 let message = GroupMessage::Query {
                     id,
                     query: probe(group).into(),
@@ -296,11 +293,7 @@ impl Surveys {
             .into_iter()
             .filter(|(group, voter)| *group == GroupId::CONTROL && *voter != own)
         {
-            let id = ProposalId {
-                node: own,
-                boot: ctx.boot,
-                counter: survey.next_counter(id, true),
-            };
+            let id = own_id(survey.next_counter(id, true), ctx);
             ctx.transmit(
                 voter,
                 Channel::Ordered,

@@ -21,11 +21,12 @@ use hivemind_types::{ContentDigest, Difference};
 
 use self::catch_up::RecordReceiver;
 pub(crate) use self::salvage::RegionLog;
+use crate::raft::request_numbers::own_id;
 use hivemind_membership::context::Context;
 
 use super::replicated_state::ReplicatedState;
 use crate::groups::ReplicatedData;
-use crate::ids::{Digest256, GroupId, NodeId, ProposalId};
+use crate::ids::{Digest256, GroupId, NodeId};
 use crate::node_message::{NodeMessage, PeerMessage};
 use crate::time::Time;
 
@@ -208,11 +209,7 @@ impl PeerMessage {
     pub(crate) fn send(&self, group: GroupId, to: NodeId, ctx: &mut Context<'_>) {
         let message = self.encode();
         let channel = channel_for_size(message.0.len());
-        let sender = ProposalId {
-            node: ctx.node,
-            boot: ctx.boot,
-            counter: 0,
-        };
+        let sender = own_id(0, ctx);
         ctx.transmit(
             to,
             channel,
