@@ -429,22 +429,18 @@ impl Writes {
         let Form::Many(Head { sender, .. }) = open.batch.form else {
             return;
         };
-        let status_request = match wanted {
-            Wanted::Status(lane) => BatchInquiry {
-                number,
-                sender,
-                lane,
-                outcomes_from: None,
-            },
+        let (lane, outcomes_from) = match wanted {
+            Wanted::Status(lane) => (lane, None),
             Wanted::Outcomes => {
                 open.delivery.on_sent(voter, Duration::ZERO, ctx);
-                BatchInquiry {
-                    number,
-                    sender,
-                    lane: Lane::Fast,
-                    outcomes_from: Some(open.decided),
-                }
+                (Lane::Fast, Some(open.decided))
             }
+        };
+        let status_request = BatchInquiry {
+            number,
+            sender,
+            lane,
+            outcomes_from,
         };
         if voter == ctx.node {
             self.outputs.push_back(WriteOutput::RequestStatus(

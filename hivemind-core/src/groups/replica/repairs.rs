@@ -49,19 +49,6 @@ fn situation<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>, now: Time
     )
 }
 
-/// The other voters and learners.
-fn others<D: ReplicatedData>(group: &RaftGroup<ReplicatedState<D>>) -> BTreeSet<NodeId> {
-    let configuration = group
-        .state()
-        .map(ReplicatedState::configuration)
-        .into_iter();
-    configuration
-        .flat_map(|found| [found.incoming, found.outgoing, found.learners])
-        .flatten()
-        .filter(|node| *node != group.node())
-        .collect()
-}
-
 /// Call this before each tick, in which the region may begin a file.
 pub(super) fn choose_checksums<D: ReplicatedData>(
     group: &mut RaftGroup<ReplicatedState<D>>,
@@ -105,7 +92,10 @@ impl Repairs {
         ctx: &mut Context<'_>,
     ) {
         let situation = situation(group, ctx.now.time);
-        let mut others = others(group);
+        let mut others = group
+            .state()
+            .map(|state| state.others(group.node()))
+            .unwrap_or_default();
         // A stalled leader cannot apply the removal of a voter, and must not wait for its response
         // for ever.
         if group.is_stalled() && group.is_leader() && !self.chosen.is_empty() {

@@ -13,7 +13,7 @@
 //! - An application that meets a version which it does not support stops its replica there, and
 //!   keeps its data.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hivemind_membership::context::Context;
@@ -55,20 +55,6 @@ pub(super) struct Versions {
     /// The last entry that this node has appended.
     appended: Option<ProposalId>,
     next_results: Time,
-}
-
-/// The other voters and learners. A learner can get its vote at any moment.
-fn others<D: ReplicatedData>(state: &ReplicatedState<D>, own: NodeId) -> BTreeSet<NodeId> {
-    let configuration = state.configuration();
-    [
-        configuration.incoming,
-        configuration.outgoing,
-        configuration.learners,
-    ]
-    .into_iter()
-    .flatten()
-    .filter(|node| *node != own)
-    .collect()
 }
 
 impl Versions {
@@ -139,7 +125,7 @@ impl Versions {
             && group.is_voter_or_learner()
         {
             self.next_announcement = now + INTERVAL;
-            for node in others(state, group.node()) {
+            for node in state.others(group.node()) {
                 ComparisonMessage::Supports {
                     version: D::VERSION,
                 }
@@ -181,7 +167,7 @@ impl Versions {
         if ctx.settings.has_bug(InjectedBug::VersionRisesEarly) {
             return Some(D::VERSION);
         }
-        let others = others(state, ctx.node);
+        let others = state.others(ctx.node);
         let version = others
             .iter()
             .map(|node| self.supported_by(*node))
@@ -226,7 +212,7 @@ impl Versions {
             && self
                 .first_led_at
                 .is_none_or(|since| now.since(since) < MAX_FIRST_WAIT)
-            && (state.position() == Index(0) || others(state, group.node()).is_empty())
+            && (state.position() == Index(0) || state.others(group.node()).is_empty())
     }
 
     /// The status of the comparison, with what only the state machine of an application has.
@@ -238,7 +224,8 @@ impl Versions {
         let current = state.version();
         let mut supported = BTreeMap::from([(group.node(), D::VERSION)]);
         supported.extend(
-            others(state, group.node())
+            state
+                .others(group.node())
                 .into_iter()
                 .map(|node| (node, self.supported_by(node))),
         );

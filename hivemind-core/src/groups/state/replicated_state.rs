@@ -229,6 +229,14 @@ impl<D: ReplicatedData> ReplicatedState<D> {
         Arc::clone(&self.replication.configuration)
     }
 
+    /// The voters and learners except `own`. A learner can get its vote at any moment.
+    pub(crate) fn others(&self, own: NodeId) -> BTreeSet<NodeId> {
+        let known = &self.replication.configuration;
+        let voters = known.incoming.union(&known.outgoing);
+        let all = voters.chain(&known.learners);
+        all.copied().filter(|node| *node != own).collect()
+    }
+
     pub(crate) fn batches(&self) -> &DuplicateFilter {
         &self.replication.batches
     }
