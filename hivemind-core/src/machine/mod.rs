@@ -241,6 +241,7 @@ impl Machine {
                 | MachineInput::ProposePatiently { .. }
                 | MachineInput::QueryGroup { .. }
         );
+        let has_extended_timeout = matches!(input, MachineInput::ProposePatiently { .. });
         let mut answer = None;
         match input {
             MachineInput::Timeout => {
@@ -376,21 +377,15 @@ impl Machine {
                 request,
                 group,
                 command,
-            } => {
-                let call = Call {
-                    request,
-                    has_extended_timeout: false,
-                };
-                self.groups.propose(call, group, command, &context!(self));
             }
-            MachineInput::ProposePatiently {
+            | MachineInput::ProposePatiently {
                 request,
                 group,
                 command,
             } => {
                 let call = Call {
                     request,
-                    has_extended_timeout: true,
+                    has_extended_timeout,
                 };
                 self.groups.propose(call, group, command, &context!(self));
             }
@@ -647,6 +642,13 @@ impl Machine {
 
     fn node(&self) -> NodeId {
         node_id(self.phase, self.identity.as_ref())
+    }
+
+    /// The id in the identity, also while the node joins again. [`NodeId::NONE`] without one.
+    fn stored_node(&self) -> NodeId {
+        self.identity
+            .as_ref()
+            .map_or(NodeId::NONE, |identity| identity.node)
     }
 
     fn member_with_key(&self, key: &PublicKey) -> Option<NodeId> {

@@ -134,12 +134,7 @@ impl PeerTable {
             ProcessCheck::Current => return Ok(()),
             ProcessCheck::Outdated => {}
             ProcessCheck::Copy { original } => {
-                let copy = RefusedCopy {
-                    original,
-                    copy: source,
-                    last_frame_at: ctx.now.time,
-                };
-                self.refuse(header.from, peer, header, copy, ctx);
+                self.refuse(header.from, peer, header, original, source, ctx);
             }
         }
         Err(DropReason::StaleBoot)
@@ -169,12 +164,7 @@ impl PeerTable {
         ) else {
             return Ok(());
         };
-        let copy = RefusedCopy {
-            original,
-            copy: source,
-            last_frame_at: ctx.now.time,
-        };
-        self.refuse(member.node, peer, header, copy, ctx);
+        self.refuse(member.node, peer, header, original, source, ctx);
         Err(DropReason::StaleBoot)
     }
 
@@ -203,16 +193,22 @@ impl PeerTable {
         node: NodeId,
         peer: PublicKey,
         header: &Header,
-        copy: RefusedCopy,
+        original: SocketAddr,
+        copy: SocketAddr,
         ctx: &mut Context<'_>,
     ) {
         ctx.report(Report::DuplicateNode {
             node,
-            original: copy.original,
-            copy: copy.copy,
+            original,
+            copy,
         });
         self.copies.retain(|_, known| known.is_recent(ctx.now.time));
-        self.copies.insert(peer, copy);
+        let refused = RefusedCopy {
+            original,
+            copy,
+            last_frame_at: ctx.now.time,
+        };
+        self.copies.insert(peer, refused);
         admission::notify_copy(header.from, header.boot, peer, ctx);
     }
 

@@ -488,10 +488,7 @@ impl Machine {
         {
             return;
         }
-        let was_member = self
-            .identity
-            .as_ref()
-            .is_some_and(|identity| !identity.node.is_none());
+        let was_member = !self.stored_node().is_none();
         self.enter_phase(if was_member {
             Phase::Resuming
         } else {
@@ -524,10 +521,7 @@ impl Machine {
             .as_ref()
             .map(|identity| identity.raft_groups.clone())
             .unwrap_or_default();
-        let node = self
-            .identity
-            .as_ref()
-            .map_or(NodeId::NONE, |identity| identity.node);
+        let node = self.stored_node();
         self.groups.installed_mut().recover(
             node,
             &logs,
@@ -540,10 +534,7 @@ impl Machine {
     /// Starts the control plane from its log. Returns false if the log is damaged; then the node
     /// stops.
     pub(crate) fn start_control_plane(&mut self, raft_log: &RecoveredRaftLog) -> bool {
-        let node = self
-            .identity
-            .as_ref()
-            .map_or(NodeId::NONE, |identity| identity.node);
+        let node = self.stored_node();
         let control =
             match ControlPlane::recover(node, raft_log, self.raft_seed, &mut context!(self)) {
                 Ok(control) => control,

@@ -304,10 +304,7 @@ impl Machine {
         // Ids may belong to other nodes now.
         self.peers = PeerTable::default();
         self.admission.follow_generation(voter);
-        let has_id = self
-            .identity
-            .as_ref()
-            .is_some_and(|identity| !identity.node.is_none());
+        let has_id = !self.stored_node().is_none();
         self.enter_phase(if has_id {
             Phase::Resyncing
         } else {

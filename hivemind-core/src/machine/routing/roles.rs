@@ -24,10 +24,7 @@ impl Machine {
     pub(crate) fn view_publisher(&mut self) -> ViewPublisher<'_> {
         ViewPublisher {
             now: self.now.time,
-            node: self
-                .identity
-                .as_ref()
-                .map_or(NodeId::NONE, |identity| identity.node),
+            node: self.stored_node(),
             condition: self.condition_monitor.condition(),
             settings: &self.settings,
             profile: &self.profile,
