@@ -52,11 +52,7 @@ fn files_of<'a>(
     named: &'a Named,
     copy: &SetAsideCopy,
 ) -> impl Iterator<Item = &'a Arc<dyn File>> + use<'a> {
-    let location = if let CopyLocation::Slot { slot, .. } = copy.location {
-        slot
-    } else {
-        copy.label.group
-    };
+    let location = copy.slot().unwrap_or(copy.label.group);
     named
         .get(&location)
         .into_iter()

@@ -155,7 +155,7 @@ impl RegionCopies {
     pub(super) fn store_copies(&mut self, is_selected: impl Fn(&SetAsideCopy) -> bool) {
         for SetAsideCopy { label, location } in self
             .set_aside
-            .take(|copy| matches!(copy.location, CopyLocation::Log { .. }) && is_selected(copy))
+            .take(|copy| copy.slot().is_none() && is_selected(copy))
         {
             if let CopyLocation::Log { data, ballot, .. } = location {
                 let group = label.group;

@@ -107,6 +107,14 @@ pub(super) struct SetAsideCopy {
 }
 
 impl SetAsideCopy {
+    /// The slot that holds the copy. `None` while it is still in the log of its group.
+    pub(super) fn slot(&self) -> Option<GroupId> {
+        match self.location {
+            CopyLocation::Slot { slot, .. } => Some(slot),
+            CopyLocation::Log { .. } => None,
+        }
+    }
+
     /// The [encoding](FrozenCopy::encode) of the data. For a state machine, that may run its
     /// application, and panic.
     pub(super) fn to_bytes(&self) -> Bytes {
@@ -219,26 +227,19 @@ impl SetAsideCopies {
         } else {
             data.to_bytes()
         };
-        let slot_of = |copy: &SetAsideCopy| {
-            if let CopyLocation::Slot { slot, .. } = copy.location {
-                Some(slot)
-            } else {
-                None
-            }
-        };
         let is_same = |copy: &SetAsideCopy| {
             (copy.label.group, copy.label.end, copy.label.revision)
                 == (label.group, label.end, label.revision)
         };
         let same = self
             .take(|copy| {
-                is_same(copy) && copy.label.differs() == label.differs() && slot_of(copy).is_some()
+                is_same(copy) && copy.label.differs() == label.differs() && copy.slot().is_some()
             })
             .first()
-            .and_then(slot_of);
+            .and_then(SetAsideCopy::slot);
         let is_free = |slot: &GroupId| {
             !self.unreadable.contains(slot)
-                && self.copies.iter().all(|copy| slot_of(copy) != Some(*slot))
+                && self.copies.iter().all(|copy| copy.slot() != Some(*slot))
         };
         let slot = same
             .or_else(|| (1..u16::MAX).map(GroupId::slot).find(is_free))
@@ -249,9 +250,7 @@ impl SetAsideCopies {
     /// Changes the label of a copy in a slot, with one write.
     pub(super) fn relabel(&mut self, former: &CopyLabel, label: CopyLabel) -> Option<Write> {
         let index = self.copies.iter().position(|copy| copy.label == *former)?;
-        let CopyLocation::Slot { slot, .. } = self.copies[index].location else {
-            return None;
-        };
+        let slot = self.copies[index].slot()?;
         let data = self.copies.remove(index).to_bytes();
         Some(self.fill(slot, label, &data))
     }
@@ -284,9 +283,9 @@ impl SetAsideCopies {
 
     /// Whether the log of a group contains a copy that is set aside.
     pub(super) fn is_in_log(&self, group: GroupId) -> bool {
-        self.copies.iter().any(|copy| {
-            copy.label.group == group && matches!(copy.location, CopyLocation::Log { .. })
-        })
+        self.copies
+            .iter()
+            .any(|copy| copy.label.group == group && copy.slot().is_none())
     }
 }
 
