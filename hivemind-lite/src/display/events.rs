@@ -56,28 +56,18 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
             let replaced = supersedes.map_or_else(String::new, |old| format!(", replacing {old}"));
             format!("{} joined{replaced}", name(member.node))
         }
-        Event::Left {
-            node,
-            reason: LeaveReason::Failed { reporters },
-            ..
-        } => {
-            let reporters: Vec<String> = reporters.iter().map(|node| name(*node)).collect();
-            format!(
-                "{} was removed as failed, reported by {}",
-                name(*node),
-                reporters.join(", ")
-            )
-        }
-        Event::Left {
-            node,
-            reason: LeaveReason::Requested,
-            ..
-        } => format!("{} left the cluster", name(*node)),
-        Event::Left {
-            node,
-            reason: LeaveReason::Evicted,
-            ..
-        } => format!("{} was evicted", name(*node)),
+        Event::Left { node, reason, .. } => match reason {
+            LeaveReason::Failed { reporters } => {
+                let reporters: Vec<String> = reporters.iter().map(|node| name(*node)).collect();
+                format!(
+                    "{} was removed as failed, reported by {}",
+                    name(*node),
+                    reporters.join(", ")
+                )
+            }
+            LeaveReason::Requested => format!("{} left the cluster", name(*node)),
+            LeaveReason::Evicted => format!("{} was evicted", name(*node)),
+        },
         Event::VotingStatusChanged {
             member,
             status: VotingStatus::None,
@@ -163,15 +153,11 @@ fn describe(event: &Event, name: impl Fn(NodeId) -> String) -> String {
             format!("{} now has {}", name(*node), listed(grants))
         }
         Event::DrainChanged {
-            node,
-            is_drained: true,
-            ..
-        } => format!("{} was drained", name(*node)),
-        Event::DrainChanged {
-            node,
-            is_drained: false,
-            ..
-        } => format!("{} was resumed", name(*node)),
+            node, is_drained, ..
+        } => {
+            let change = if *is_drained { "drained" } else { "resumed" };
+            format!("{} was {change}", name(*node))
+        }
         Event::RegionChanged { region, .. } => {
             let voters: Vec<String> = region.voters.iter().map(|node| name(*node)).collect();
             format!(

@@ -12,7 +12,7 @@ use super::{NodeOverview, NodeState, NodeType, Overview, voting_status_name};
 /// Formats the table.
 pub fn members(overview: &Overview) -> String {
     let view = overview.best_view().map(AsRef::as_ref);
-    let mut rows: Vec<[String; 6]> = Vec::new();
+    let mut rows: Vec<Vec<String>> = Vec::new();
     for node in &overview.nodes {
         let member = view.and_then(|view| view.cluster_state.member_by_name(&node.name));
         // A removed host is listed as long as it is a member.
@@ -36,7 +36,7 @@ pub fn members(overview: &Overview) -> String {
             .addresses
             .first()
             .map_or_else(|| "-".to_owned(), ToString::to_string);
-        rows.push([
+        rows.push(vec![
             member.name.to_string(),
             member.node.to_string(),
             role_names(member),
@@ -50,7 +50,6 @@ pub fn members(overview: &Overview) -> String {
         .filter_map(|host| Some((host.name.as_str(), host.site()?)))
         .collect();
     let mut headers = vec!["NAME", "ID", "ROLES", "ADDRESS", "STATE", "VOTE"];
-    let mut rows: Vec<Vec<String>> = rows.into_iter().map(Vec::from).collect();
     if !sites.is_empty() {
         headers.push("SITE");
         for row in &mut rows {
@@ -61,12 +60,12 @@ pub fn members(overview: &Overview) -> String {
     table(&headers, rows)
 }
 
-fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> [String; 6] {
+fn node_row(node: &NodeOverview, view: Option<&View>, member: Option<&MemberInfo>) -> Vec<String> {
     let dash = || "-".to_owned();
     let address = node
         .address
         .or_else(|| member.and_then(|member| member.addresses.first().copied()));
-    [
+    vec![
         node.name.to_string(),
         member.map_or_else(dash, |member| member.node.to_string()),
         member.map_or_else(|| default_roles(node.node_type).to_owned(), role_names),
@@ -92,13 +91,8 @@ fn state_name(
         (NodeState::Starting, _) => "starting",
         (NodeState::Running, true) => "isolated",
         (NodeState::Running, false) if is_unreachable => "unreachable",
-        (NodeState::Running, false) => {
-            if member.is_some() {
-                "alive"
-            } else {
-                "joining"
-            }
-        }
+        (NodeState::Running, false) if member.is_some() => "alive",
+        (NodeState::Running, false) => "joining",
     }
 }
 
