@@ -3,7 +3,6 @@
 
 mod writer_thread;
 
-use std::fmt;
 use std::io::{self, IsTerminal as _, Write};
 use std::time::Duration;
 
@@ -117,8 +116,7 @@ impl TerminalOutput {
     /// Prints all further output with the printer of a line editor, which keeps it above the line
     /// that the user edits.
     pub(crate) fn start_editor(&self, printer: Box<dyn ExternalPrinter + Send>) {
-        self.terminal
-            .write(OutputItem::StartEditor(EditorPrinter(printer)));
+        self.terminal.write(OutputItem::StartEditor(printer));
     }
 
     /// Erases the line that the user edits, and no longer uses the line editor.
@@ -142,15 +140,6 @@ impl TerminalOutput {
     /// Whether standard error shows colours.
     pub fn has_colours(&self) -> bool {
         self.stderr_has_colours
-    }
-}
-
-/// Prints above the line that the user edits.
-struct EditorPrinter(Box<dyn ExternalPrinter + Send>);
-
-impl fmt::Debug for EditorPrinter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("EditorPrinter").finish_non_exhaustive()
     }
 }
 

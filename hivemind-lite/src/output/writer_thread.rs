@@ -5,9 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 
+use rustyline::ExternalPrinter;
 use tokio::time::Instant;
-
-use super::EditorPrinter;
 
 /// Capacity of the queue. Items above it are dropped.
 const QUEUE_CAPACITY: usize = 4096;
@@ -15,7 +14,6 @@ const QUEUE_CAPACITY: usize = 4096;
 const ERASE_LINE: &str = "\r\x1b[K";
 
 /// Something to write.
-#[derive(Debug)]
 pub(super) enum OutputItem {
     /// Text for standard output, above the status line.
     Data(String),
@@ -24,7 +22,7 @@ pub(super) enum OutputItem {
     /// The new status line.
     StatusLine(String),
     /// Prints all further text, instead of the status line.
-    StartEditor(EditorPrinter),
+    StartEditor(Box<dyn ExternalPrinter + Send>),
     /// The line editor is no longer used.
     StopEditor,
     /// Dropped when everything before it is written, which its receiver notices.
@@ -90,7 +88,7 @@ fn write_items(
     mut stderr: impl Write,
 ) {
     let mut status_line = String::new();
-    let mut editor: Option<EditorPrinter> = None;
+    let mut editor: Option<Box<dyn ExternalPrinter + Send>> = None;
     for item in items {
         let dropped = dropped.swap(0, Ordering::Relaxed);
         if dropped > 0 {
@@ -113,7 +111,7 @@ fn write_items(
             }
             OutputItem::StatusLine(_) if editor.is_some() => {}
             OutputItem::Data(text) | OutputItem::Message(text)
-                if let Some(EditorPrinter(printer)) = &mut editor =>
+                if let Some(printer) = &mut editor =>
             {
                 // This fails when the user has ended the editor.
                 if printer.print(text.clone()).is_err() {
