@@ -273,12 +273,8 @@ impl DataFolder {
         let path = self.path.join(BOOTSTRAPPED_FILE);
         atomic_file::replace(&path, b"").map_err(|error| DataFolderError::new(&path, error))?;
         let bootstrapping = self.path.join(BOOTSTRAPPING_FILE);
-        match fs::remove_file(&bootstrapping) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                Err(DataFolderError::new(&bootstrapping, error))
-            }
-            Ok(()) | Err(_) => Ok(()),
-        }
+        atomic_file::remove(&bootstrapping)
+            .map_err(|error| DataFolderError::new(&bootstrapping, error))
     }
 
     /// Prepares the first start. Deletes the nodes of an interrupted one.

@@ -15,8 +15,8 @@ use tempfile::TempDir;
 use thiserror::Error;
 
 use crate::example_server::ExampleServer;
-pub use crate::example_server::serve;
 use crate::output::TerminalOutput;
+use crate::ready_message::served;
 use crate::roles::{AddedRoles, FolderUpdate, HostDefinition, PrivateNginx};
 
 /// Why nginx does not start.
@@ -133,19 +133,11 @@ impl ExampleProxy {
 
 /// The addresses of a host's services on this machine.
 fn service_addresses(host: &HostDefinition) -> BTreeSet<SocketAddr> {
-    let address = host
-        .host
-        .addresses
-        .first()
-        .filter(|address| address.is_loopback());
-    address
-        .into_iter()
-        .flat_map(|ip| {
-            host.services
-                .entries
-                .iter()
-                .filter(|service| !service.is_worker && service.address.is_empty())
-                .map(|service| SocketAddr::new(*ip, service.port))
-        })
+    let first = host.host.addresses.first();
+    let Some(ip) = first.filter(|ip| ip.is_loopback()) else {
+        return BTreeSet::new();
+    };
+    served(host)
+        .map(|service| SocketAddr::new(*ip, service.port))
         .collect()
 }

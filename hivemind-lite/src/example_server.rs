@@ -1,7 +1,6 @@
 //! A small web server that stands for a service of a host. `POST /fail` makes it respond with
 //! errors, until `POST /recover` or the next deployment.
 
-use std::borrow::Borrow;
 use std::future::pending;
 use std::io;
 use std::net::SocketAddr;
@@ -56,11 +55,7 @@ impl ExampleServer {
     }
 }
 
-/// Responds to all requests with `body`, until it cannot accept a connection.
-pub async fn serve(listener: impl Borrow<TcpListener>, body: String) {
-    serve_page(listener.borrow(), &Page::new(body)).await;
-}
-
+/// Responds to all requests, until it cannot accept a connection.
 async fn serve_page(listener: &TcpListener, page: &Arc<Page>) {
     let mut connections = JoinSet::new();
     while let Ok((stream, _)) = listener.accept().await {

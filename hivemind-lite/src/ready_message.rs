@@ -104,7 +104,7 @@ fn example_queries(hosts: &[HostDefinition], zone: &str) -> Vec<String> {
 }
 
 /// The instances that DNS has at the addresses of their host.
-fn served(host: &HostDefinition) -> impl Iterator<Item = &ServiceEntry> {
+pub(crate) fn served(host: &HostDefinition) -> impl Iterator<Item = &ServiceEntry> {
     let entries = host.services.entries.iter();
     entries.filter(|entry| !entry.is_worker && entry.address.is_empty())
 }

@@ -17,8 +17,7 @@ pub use hivemind_host::file::{HostDefinition, HostFileRules, ZoneError, parse as
 pub(crate) use hivemind_host::role_for_supplied_host;
 pub use hivemind_host::watch::WatchError;
 pub use hivemind_host::{
-    FolderUpdate, FolderWatch, HostChecker, HostRole, check as check_host_files, host_of_file,
-    role_for_one_machine,
+    FolderUpdate, FolderWatch, check as check_host_files, host_of_file, role_for_one_machine,
 };
 pub use hivemind_nginx::PrivateNginx;
 

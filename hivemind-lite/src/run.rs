@@ -10,7 +10,7 @@ use tokio::net::TcpSocket;
 use tokio::sync::watch;
 use tokio::time::{Instant, interval_at, sleep_until};
 
-use crate::args::{RunArgs, RunOptions};
+use crate::args::{ArgsError, RunArgs, RunOptions};
 use crate::cli_folder::CliFolder;
 use crate::cluster::{Cluster, Extras, PrepareError, SITES, StartupError, StartupProgress};
 use crate::console::session::Session;
@@ -40,6 +40,8 @@ const MAX_HOSTS: usize = 500;
 /// Why the cluster did not start, or ended.
 #[derive(Debug, Error)]
 enum RunError {
+    #[error(transparent)]
+    Args(#[from] ArgsError),
     #[error(transparent)]
     Prepare(#[from] PrepareError),
     #[error("--hosts: {0}")]
@@ -83,46 +85,39 @@ pub fn check(args: &RunArgs, output: &TerminalOutput) -> ExitCode {
     ExitCode::from(FAILURE)
 }
 
-/// Runs a cluster until the user or a signal stops it. The CLI `hivemind` reaches it only over
-/// HTTP.
-pub async fn run(options: RunOptions, output: &'static TerminalOutput) -> ExitCode {
-    exit_code(
-        try_run(options, Extras::default(), None, output).await,
-        output,
-    )
+/// Runs a cluster until the user or a signal stops it. Only the binary `hivemind-lite` can call
+/// this, because it starts itself as the CLI.
+pub async fn run_program(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
+    match try_run(args, output).await {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(RunError::Args(error)) => {
+            output.error(&error.to_string());
+            ExitCode::from(USAGE_ERROR)
+        }
+        Err(error) => {
+            output.set_status_line("");
+            output.error(&error.to_string());
+            ExitCode::from(FAILURE)
+        }
+    }
 }
 
-/// Like [`run`], with all features of the binary `hivemind-lite`. Only that can call it, because
-/// it starts itself as the CLI.
-pub async fn run_program(args: &RunArgs, output: &'static TerminalOutput) -> ExitCode {
+async fn try_run(args: &RunArgs, output: &'static TerminalOutput) -> Result<(), RunError> {
     let tool = CliFolder::create().map(Arc::new);
     let start_demo = || Demo::start(tool.clone()?, output).map_err(|error| error.to_string());
-    let demo = match args.demo.then(start_demo).transpose() {
-        Ok(demo) => demo,
-        Err(error) => return exit_code(Err(RunError::Demo(error)), output),
-    };
-    let hosts = demo
-        .as_ref()
-        .map(Demo::host_files)
-        .or_else(|| args.hosts.clone());
-    let dns = if args.sites {
-        args.dns.max(SITES.len() as u16)
-    } else {
-        args.dns
-    };
-    let options = match (RunArgs {
-        hosts,
-        dns,
-        ..args.clone()
-    })
-    .resolve()
-    {
-        Ok(options) => options,
-        Err(error) => {
-            output.error(&error.to_string());
-            return ExitCode::from(USAGE_ERROR);
-        }
-    };
+    let demo = args
+        .demo
+        .then(start_demo)
+        .transpose()
+        .map_err(RunError::Demo)?;
+    let mut args = args.clone();
+    if let Some(demo) = &demo {
+        args.hosts = Some(demo.host_files());
+    }
+    if args.sites {
+        args.dns = args.dns.max(SITES.len() as u16);
+    }
+    let options = args.resolve()?;
     let tool = tool
         .inspect_err(|error| output.notice(&format!("CLI commands do not work here: {error}")))
         .ok();
@@ -132,17 +127,14 @@ pub async fn run_program(args: &RunArgs, output: &'static TerminalOutput) -> Exi
         .cloned()
         .chain(args.demo.then(Demo::region))
         .collect();
-    let wanted = args.consul_listen.unwrap_or(
-        (
-            Ipv4Addr::LOCALHOST,
-            if options.http.port() == 0 {
-                0
-            } else {
-                CONSUL_PORT
-            },
-        )
-            .into(),
-    );
+    let default_port = if options.http.port() == 0 {
+        0
+    } else {
+        CONSUL_PORT
+    };
+    let wanted = args
+        .consul_listen
+        .unwrap_or((Ipv4Addr::LOCALHOST, default_port).into());
     let reserved = reserve(wanted).inspect_err(|error| {
         output.notice(&format!(
             "cannot serve the Consul API at {wanted}: {error}; see --consul-listen"
@@ -152,23 +144,15 @@ pub async fn run_program(args: &RunArgs, output: &'static TerminalOutput) -> Exi
         .as_ref()
         .ok()
         .and_then(|socket| socket.local_addr().ok());
-    exit_code(
-        try_run(
-            options,
-            Extras {
-                tool,
-                commands: demo.as_ref().map(Demo::commands).unwrap_or_default(),
-                regions,
-                consul,
-                has_sites: args.sites,
-                is_demo: demo.is_some(),
-            },
-            demo.as_ref(),
-            output,
-        )
-        .await,
-        output,
-    )
+    let extras = Extras {
+        tool,
+        commands: demo.as_ref().map(Demo::commands).unwrap_or_default(),
+        regions,
+        consul,
+        has_sites: args.sites,
+        is_demo: demo.is_some(),
+    };
+    run_cluster(options, extras, demo.as_ref(), output).await
 }
 
 /// Binds an address without listening. So a server can still take it, but the system gives its port
@@ -183,18 +167,7 @@ fn reserve(address: SocketAddr) -> std::io::Result<TcpSocket> {
     socket.bind(address).map(|()| socket)
 }
 
-fn exit_code(result: Result<(), RunError>, output: &TerminalOutput) -> ExitCode {
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            output.set_status_line("");
-            output.error(&error.to_string());
-            ExitCode::from(FAILURE)
-        }
-    }
-}
-
-async fn try_run(
+async fn run_cluster(
     mut options: RunOptions,
     extras: Extras,
     demo: Option<&Demo>,
@@ -211,7 +184,7 @@ async fn try_run(
         Some(address) => Some(ExampleProxy::start(address, &mut options.roles, output).await?),
         None => None,
     };
-    let cluster = Cluster::prepare_with(&options, extras, output)?;
+    let cluster = Cluster::prepare(&options, extras, output)?;
     let (ready, is_ready) = watch::channel(false);
     let session = Session {
         cluster: &cluster,
@@ -317,7 +290,7 @@ impl Start<'_> {
             output.error(&format!("--demo: cannot write the example data: {error}"));
         }
         output.set_status_line("");
-        let summary = Summary {
+        let mut summary = Summary {
             voters: usize::from(options.voters),
             dns_servers: &cluster.dns_addresses(),
             http: cluster.http_address(),
@@ -353,13 +326,8 @@ impl Start<'_> {
         if !progress.is_done()
             && let Ok(progress) = cluster.wait_until_ready(|_| {}).await
         {
-            output.data(
-                &Summary {
-                    duration: self.start_time.elapsed(),
-                    ..summary
-                }
-                .first_line(&progress),
-            );
+            summary.duration = self.start_time.elapsed();
+            output.data(&summary.first_line(&progress));
         }
         Ok(())
     }

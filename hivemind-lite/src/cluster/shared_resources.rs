@@ -35,8 +35,7 @@ const MAX_HANDSHAKES: usize = 16;
 /// The errors of each invalid host file.
 pub(super) type FileErrors = BTreeMap<PathBuf, Vec<String>>;
 
-/// What only the binary `hivemind-lite` adds to a cluster.
-#[derive(Default)]
+/// What a cluster has besides its nodes: access for the CLI, the demo, regions and sites.
 pub(crate) struct Extras {
     pub(crate) tool: Option<Arc<CliFolder>>,
     /// The commands of the hosts that have methods of their own, by host name.
@@ -79,11 +78,13 @@ impl SharedResources {
         data_folder: DataFolder,
         certificate_authority: CertificateAuthority,
         is_new: bool,
-        settings: Settings,
-        (options, extras): (&RunOptions, Extras),
+        options: &RunOptions,
+        extras: Extras,
         output: &'static TerminalOutput,
         http_address: HttpAddress,
     ) -> Self {
+        let mut settings = Settings::one_machine();
+        settings.control.voters = Some(usize::from(options.voters));
         SharedResources {
             data_folder,
             certificate_authority: Arc::new(certificate_authority),

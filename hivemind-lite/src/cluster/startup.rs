@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hivemind_core::ids::ClusterId;
-use hivemind_core::settings::{Settings, odd_voters};
+use hivemind_core::settings::odd_voters;
 use hivemind_pki::random_bytes;
 use hivemind_pki::{CaError, CertificateAuthority};
 use hivemind_server::HttpBindError;
@@ -46,14 +46,7 @@ impl Cluster {
     ///
     /// # Errors
     /// One of these steps failed.
-    pub fn prepare(
-        options: &RunOptions,
-        output: &'static TerminalOutput,
-    ) -> Result<Arc<Self>, PrepareError> {
-        Cluster::prepare_with(options, Extras::default(), output)
-    }
-
-    pub(crate) fn prepare_with(
+    pub(crate) fn prepare(
         options: &RunOptions,
         extras: Extras,
         output: &'static TerminalOutput,
@@ -79,28 +72,24 @@ impl Cluster {
                 unused_voters.join(", ")
             ));
         }
-        let settings = settings(options.voters);
         let resources = SharedResources::new(
             data_folder,
             certificate_authority,
             is_new,
-            settings,
-            (options, extras),
+            options,
+            extras,
             output,
             http_address,
         );
         let shared = Arc::new(resources);
         for (name, address) in shared.data_folder.addresses() {
             let is_voter = (1..=options.voters).any(|number| voter_name(number) == name);
-            shared.set_address(
-                &name,
-                if is_voter {
-                    NodeType::Voter
-                } else {
-                    NodeType::Host
-                },
-                address,
-            );
+            let node_type = if is_voter {
+                NodeType::Voter
+            } else {
+                NodeType::Host
+            };
+            shared.set_address(&name, node_type, address);
         }
         let cluster = Cluster {
             shared: shared.clone(),
@@ -142,12 +131,8 @@ impl Cluster {
     /// does.
     pub async fn start_with(self: &Arc<Self>, hosts: FolderUpdate) {
         // The first voter starts before the others, which join the cluster through it.
-        let is_first = |supervisor: &SupervisorHandle| supervisor.definition.name == voter_name(1);
-        let (first, others): (Vec<SupervisorHandle>, Vec<SupervisorHandle>) =
-            self.supervisors().into_iter().partition(is_first);
-        for supervisor in first {
-            self.start_node(&supervisor).await;
-        }
+        let mut others = self.supervisors();
+        self.start_node(&others.remove(0)).await;
         let mut starting = JoinSet::new();
         for supervisor in others {
             let cluster = self.clone();
@@ -172,12 +157,6 @@ impl Cluster {
         self.shared.save_addresses();
         self.shared.data_folder.mark_bootstrapped()
     }
-}
-
-fn settings(voters: u16) -> Settings {
-    let mut settings = Settings::one_machine();
-    settings.control.voters = Some(usize::from(voters));
-    settings
 }
 
 /// Loads or creates the certificate authority. Also returns whether the cluster does not exist yet.
