@@ -15,7 +15,7 @@ use hivemind_core::wire::site::SiteName;
 use hivemind_daemon::UnknownSite;
 use serde::Serialize;
 
-use super::access::credentials::{GrantChanges, describe, note_unconfirmed};
+use super::access::credentials::{GrantChanges, describe_grants, note_unconfirmed};
 use super::access::tokens::{ephemeral_cell, new_site_warning, unknown_role_warnings};
 use super::drain_checks::{Lookup, refuse_outage, remaining_drains};
 use super::drain_wait::wait_for_clients;
@@ -96,6 +96,25 @@ pub(crate) struct SetArgs {
 }
 
 impl SetArgs {
+    fn changes_roles(&self) -> bool {
+        self.roles.is_some() || self.regions().is_some()
+    }
+
+    /// The roles for the API, for a host that has `known` now, and warnings for unknown ones.
+    async fn merged_roles(
+        &self,
+        client: &ApiClient,
+        known: Vec<String>,
+    ) -> Result<(Vec<String>, Vec<String>), CliError> {
+        let given: Option<Vec<String>> = self
+            .roles
+            .as_ref()
+            .map(|roles| roles.iter().map(ToString::to_string).collect());
+        let named = given.as_deref().unwrap_or_default();
+        let warnings = unknown_role_warnings(client, named, "set the roles again").await?;
+        Ok((merge_roles(known, given, self.regions()), warnings))
+    }
+
     fn regions(&self) -> Option<&[RegionName]> {
         if self.no_regions {
             Some(&[])
@@ -133,31 +152,11 @@ pub(crate) async fn run(
                 .await
         }
         MemberSubcommand::Set(args) => {
-            let SetArgs {
-                name,
-                roles,
-                voter,
-                site,
-                any_site,
-                grants,
-                ..
-            } = args;
-            let regions = args.regions();
             let changes_permissions =
-                roles.is_some() || regions.is_some() || voter.is_some() || !grants.is_empty();
-            match (changes_permissions, site.is_some() || *any_site) {
-                (true, false) => {
-                    set(
-                        client,
-                        name,
-                        (roles.as_deref(), regions),
-                        *voter,
-                        grants,
-                        printer,
-                    )
-                    .await
-                }
-                (false, true) => set_site(client, name, site.as_ref(), printer).await,
+                args.changes_roles() || args.voter.is_some() || !args.grants.is_empty();
+            match (changes_permissions, args.site.is_some() || args.any_site) {
+                (true, false) => set(client, args, printer).await,
+                (false, true) => set_site(client, &args.name, args.site.as_ref(), printer).await,
                 // These are two changes, and one could fail after the other.
                 (true, true) => Err(CliError::Usage(
                     "change the site in a command of its own".to_owned(),
@@ -317,15 +316,11 @@ pub(crate) async fn list(
     } else {
         Vec::new()
     };
-    let mut admitted = if args.all {
-        Some(
-            fetch_all::<AdmittedHosts>(client, "/api/v1/admitted")
-                .await?
-                .hosts,
-        )
-    } else {
-        None
-    };
+    let mut admitted: Option<Vec<AdmittedHost>> = None;
+    if args.all {
+        let list: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
+        admitted = Some(list.hosts);
+    }
     if let Some(site) = &args.site {
         let names = names_in(site, &members, &failed)?;
         members
@@ -418,18 +413,15 @@ fn table_with_last_seen(
         .flatten()
         .map(|host| (&host.name, ephemeral_cell(host.forget_after_s)))
         .collect();
-    let with_time = |(name, row): (&String, Vec<String>)| {
+    let with_time = |(name, mut row): (&String, Vec<String>)| {
         let time = match last_seen.get(name) {
             _ if reachable.contains(name) => "now".to_owned(),
             Some(last_seen) => format_time(Some(*last_seen)),
             // Without join tokens, the cluster does not remember it.
             None => "unknown".to_owned(),
         };
-        [
-            row,
-            vec![time, ephemeral.get(name).cloned().unwrap_or_default()],
-        ]
-        .concat()
+        row.extend([time, ephemeral.get(name).cloned().unwrap_or_default()]);
+        row
     };
     table_with_regions(&HEADERS, rows.into_iter().map(with_time).collect())
 }
@@ -563,17 +555,7 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
     else {
         return Err(plan.refusal("it has not joined. `hivemind members --all` lists all hosts"));
     };
-    let given: Option<Vec<String>> = args
-        .roles
-        .as_ref()
-        .map(|roles| roles.iter().map(ToString::to_string).collect());
-    let mut warnings = unknown_role_warnings(
-        client,
-        given.as_deref().unwrap_or_default(),
-        "set the roles again",
-    )
-    .await?;
-    let roles = merge_roles(host.roles.clone(), given, args.regions());
+    let (roles, mut warnings) = args.merged_roles(client, host.roles.clone()).await?;
     let grants: Vec<String> = args.grants.added.iter().map(ToString::to_string).collect();
     let grants = (args.no_grants || !grants.is_empty()).then_some(grants);
 
@@ -609,47 +591,24 @@ async fn plan(client: &ApiClient, args: &SetArgs) -> Result<Plan, CliError> {
 }
 
 /// Changes what a host may do.
-async fn set(
-    client: &ApiClient,
-    name: &NodeName,
-    (roles, regions): (Option<&[SectionKind]>, Option<&[RegionName]>),
-    voter: Option<bool>,
-    changes: &GrantChanges,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    let host = if changes.is_empty() && roles.is_none() && regions.is_none() {
-        None
-    } else {
-        let hosts: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
-        hosts
+async fn set(client: &ApiClient, args: &SetArgs, printer: &Printer) -> Result<(), CliError> {
+    let name = &args.name;
+    let mut host = None;
+    if args.changes_roles() || !args.grants.is_empty() {
+        let admitted: AdmittedHosts = fetch_all(client, "/api/v1/admitted").await?;
+        host = admitted
             .hosts
             .into_iter()
-            .find(|host| host.name == name.as_str())
-    };
-    let grants = if changes.is_empty() {
-        None
-    } else {
-        changes.apply(
-            &host
-                .as_ref()
-                .map(|host| host.grants.clone())
-                .unwrap_or_default(),
-            name.as_str(),
-        )?
-    };
-    let given = roles.map(|roles| roles.iter().map(ToString::to_string).collect::<Vec<_>>());
-    let warnings = unknown_role_warnings(
-        client,
-        given.as_deref().unwrap_or_default(),
-        "set the roles again",
-    )
-    .await?;
-    let known = host.map(|host| host.roles).unwrap_or_default();
-    let roles = (given.is_some() || regions.is_some()).then(|| merge_roles(known, given, regions));
-    let has_new_roles = roles.is_some();
+            .find(|host| host.name == name.as_str());
+    }
+    let (roles, grants) = host
+        .map(|host| (host.roles, host.grants))
+        .unwrap_or_default();
+    let grants = args.grants.apply(&grants, name.as_str())?;
+    let (roles, warnings) = args.merged_roles(client, roles).await?;
     let body = PermissionsBody {
-        roles,
-        voter,
+        roles: args.changes_roles().then_some(roles),
+        voter: args.voter,
         grants,
     };
     let result: PermissionsResult = client
@@ -659,7 +618,7 @@ async fn set(
         let roles = describe_roles(&result.roles);
         let rest = match result.voter {
             true => "may become a voter, and may do everything with records".to_owned(),
-            false => format!("has {}", describe(None, &result.grants)),
+            false => format!("has {}", describe_grants(&result.grants)),
         };
         format!("{name} may have {roles}, and {rest}\n")
     })?;
@@ -668,7 +627,7 @@ async fn set(
     for warning in &warnings {
         printer.note(warning);
     }
-    if !has_new_roles && voter.is_none() {
+    if !args.changes_roles() && args.voter.is_none() {
         return Ok(());
     }
     printer.note(&format!(

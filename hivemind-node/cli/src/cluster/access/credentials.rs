@@ -404,7 +404,7 @@ fn plan_changes(
         if wanted_grants.is_none() && !grants.is_empty() {
             plan.warn(format!(
                 "warning: {label} still has {}; --grant or --no-grants changes that",
-                describe(None, grants)
+                describe_grants(grants)
             ));
         }
         if body.right.is_none() && *right == Some(Right::Admin) {
@@ -466,10 +466,8 @@ fn print_secret(new: &NewCredential, printer: &Printer) -> Result<(), CliError> 
 
 /// A credential that was revoked meanwhile has no detail.
 fn note_abilities(detail: Option<&CredentialDetail>, printer: &Printer) {
-    if let Some(detail) = detail {
-        for line in &in_plain_words(detail) {
-            printer.note(line);
-        }
+    for line in detail.into_iter().flat_map(in_plain_words) {
+        printer.note(&line);
     }
 }
 
@@ -489,17 +487,13 @@ fn find(all: Credentials, id_prefix: &str, purpose: Purpose) -> Result<Credentia
     {
         credentials.retain(|detail| !detail.expired);
     }
-    let ids = credentials.iter().map(|detail| {
-        (
-            detail.credential.id.clone(),
-            detail.credential.label.clone(),
-        )
-    });
-    let (id, _) = find_by_prefix(ids, id_prefix, "credential", purpose)?;
-    let found = credentials
-        .into_iter()
-        .find(|detail| detail.credential.id == id);
-    found.ok_or_else(|| CliError::Refused(format!("no credential has the id {id}")))
+    find_by_prefix(
+        credentials,
+        |one| (one.credential.id.as_str(), one.credential.label.as_str()),
+        id_prefix,
+        "credential",
+        purpose,
+    )
 }
 
 /// Changes either the TTL of a credential, or what it allows.
@@ -544,10 +538,11 @@ async fn set(
             .await?
     };
     let Credential { right, grants, .. } = &changed.credential;
-    let news = if ttl.is_some() {
-        "a new lifetime".to_owned()
-    } else {
-        describe(right.map(right_name), grants)
+    let grants = describe_grants(grants);
+    let news = match right {
+        _ if ttl.is_some() => "a new lifetime".to_owned(),
+        Some(right) => format!("the right {}, and {grants}", right_name(*right)),
+        None => grants,
     };
     printer.result(&changed, |_| format!("{label} now has {news}\n"))?;
     note_abilities(changed.detail.as_ref(), printer);
@@ -556,19 +551,13 @@ async fn set(
     Ok(())
 }
 
-/// A permission and grants, for people.
-pub(crate) fn describe(right: Option<&str>, grants: &[String]) -> String {
-    let right = right.map(|right| format!("the right {right}"));
-    let grants = if grants.is_empty() {
+/// Grants, for people.
+pub(crate) fn describe_grants(grants: &[String]) -> String {
+    if grants.is_empty() {
         "no grants on records".to_owned()
     } else {
         format!("the grants {}", grants.join(", "))
-    };
-    right
-        .into_iter()
-        .chain([grants])
-        .collect::<Vec<_>>()
-        .join(", and ")
+    }
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {
@@ -619,7 +608,7 @@ impl GrantChanges {
             let missing = || {
                 CliError::Refused(format!(
                     "{holder} does not have `{removed}`; it has {}",
-                    describe(None, known)
+                    describe_grants(known)
                 ))
             };
             grants.remove(position.ok_or_else(missing)?);

@@ -20,25 +20,24 @@ pub(crate) enum Purpose {
 }
 
 /// Finds the only item with the label `prefix`, or else the only one whose id starts with it.
-/// Returns its id and label. `kind` is `token` or `credential`.
-pub(crate) fn find_by_prefix(
-    items: impl Iterator<Item = (String, String)>,
+/// `id_and_label` reads these from an item. `kind` is `token` or `credential`.
+pub(crate) fn find_by_prefix<T>(
+    items: Vec<T>,
+    id_and_label: fn(&T) -> (&str, &str),
     prefix: &str,
     kind: &str,
     purpose: Purpose,
-) -> Result<(String, String), CliError> {
-    let (mut matches, others): (Vec<_>, Vec<_>) = items.partition(|(_, label)| label == prefix);
+) -> Result<T, CliError> {
+    let has_label = |item: &T| id_and_label(item).1 == prefix;
+    let (mut matches, others): (Vec<T>, Vec<T>) = items.into_iter().partition(has_label);
     if matches.is_empty() {
         if purpose == Purpose::Change && prefix.len() < MIN_ID_LENGTH {
             return Err(CliError::Refused(format!(
                 "no {kind} has the label {prefix:?}, and an id needs at least {MIN_ID_LENGTH} characters; list them with `hivemind {kind} list`"
             )));
         }
-        matches.extend(
-            others
-                .into_iter()
-                .filter(|(id, _)| !prefix.is_empty() && id.starts_with(prefix)),
-        );
+        matches = others;
+        matches.retain(|item| !prefix.is_empty() && id_and_label(item).0.starts_with(prefix));
     }
     match (matches.pop(), matches.len()) {
         (Some(only), 0) => Ok(only),
@@ -50,6 +49,7 @@ pub(crate) fn find_by_prefix(
                 .iter()
                 .chain([&last])
                 .take(5)
+                .map(id_and_label)
                 .map(|(id, label)| format!("{} ({label})", short_id(id)))
                 .collect();
             let more = if others >= 5 { ", …" } else { "" };
@@ -69,11 +69,16 @@ mod tests {
     #[test]
     fn a_change_takes_an_exact_label_first_and_no_short_id() {
         let find = |prefix| {
-            let items = [("db0112", "one"), ("cafe34", "ca"), ("aa0056", "cafe")]
-                .map(|(id, label)| (id.to_owned(), label.to_owned()));
-            find_by_prefix(items.into_iter(), prefix, "token", Purpose::Change)
-                .ok()
-                .map(|(id, _)| id)
+            let items = vec![("db0112", "one"), ("cafe34", "ca"), ("aa0056", "cafe")];
+            find_by_prefix(
+                items,
+                |item| (item.0, item.1),
+                prefix,
+                "token",
+                Purpose::Change,
+            )
+            .ok()
+            .map(|(id, _)| id)
         };
         for (text, id) in [
             ("cafe", Some("aa0056")),
@@ -83,18 +88,17 @@ mod tests {
             ("db", None),
             ("", None),
         ] {
-            assert_eq!(find(text).as_deref(), id, "{text}");
+            assert_eq!(find(text), id, "{text}");
         }
     }
 
     #[test]
     fn a_prefix_must_match_exactly_one_id() {
         let find = |prefix| {
-            let items = [("3f2a", "one"), ("3f9b", "two"), ("aa00", "three")];
+            let items = vec![("3f2a", "one"), ("3f9b", "two"), ("aa00", "three")];
             find_by_prefix(
-                items
-                    .map(|(id, label)| (id.to_owned(), label.to_owned()))
-                    .into_iter(),
+                items,
+                |item| (item.0, item.1),
                 prefix,
                 "token",
                 Purpose::Show,

@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use hivemind_api::model::{
-    Members, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
-};
+use hivemind_api::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
 use hivemind_core::duration_text::{parse as parse_duration, whole_seconds};
 use hivemind_core::ids::SectionKind;
 use hivemind_core::role::RoleDescriptor;
@@ -31,7 +29,7 @@ use crate::cluster::role_list::{
     EPHEMERAL, REGIONS, SITE, region_of, regions_in, roles_in, table_with_regions,
 };
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::{fetch_all, fetch_members};
+use crate::connection::pagination::fetch_members;
 use crate::error::CliError;
 use crate::system_clock::wall_time;
 use crate::terminal::printer::Printer;
@@ -373,7 +371,7 @@ pub(crate) async fn new_site_warning(
     advice: &str,
 ) -> Result<Option<String>, CliError> {
     let Some(site) = site else { return Ok(None) };
-    let members: Members = fetch_all(client, "/api/v1/members").await?;
+    let members = fetch_members(client).await?;
     let known: BTreeSet<&str> = members
         .members
         .iter()
@@ -456,19 +454,14 @@ fn token_table(tokens: &[Token]) -> String {
 
 /// The section kinds that any of the roles may subscribe to.
 fn subscribed_kinds(roles: &[RoleSectionKinds]) -> String {
-    let lists: Option<Vec<&Vec<String>>> =
-        roles.iter().map(|role| role.subscribes.as_ref()).collect();
-    match lists {
-        Some(lists) => lists
-            .into_iter()
-            .flatten()
-            .map(String::as_str)
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect::<Vec<_>>()
-            .join(","),
-        None => "any".to_owned(),
+    let mut kinds: BTreeSet<&str> = BTreeSet::new();
+    for role in roles {
+        let Some(list) = &role.subscribes else {
+            return "any".to_owned();
+        };
+        kinds.extend(list.iter().map(String::as_str));
     }
+    Vec::from_iter(kinds).join(",")
 }
 
 /// Finds a token by its label or the beginning of its id.
@@ -476,18 +469,13 @@ async fn find(client: &ApiClient, id_prefix: &str, purpose: Purpose) -> Result<T
     let Tokens { tokens } = client
         .get("/api/v1/tokens?consistency=linearizable")
         .await?;
-    let (id, _) = find_by_prefix(
-        tokens
-            .iter()
-            .map(|token| (token.id.clone(), token.label.clone())),
+    find_by_prefix(
+        tokens,
+        |token| (token.id.as_str(), token.label.as_str()),
         id_prefix,
         "token",
         purpose,
-    )?;
-    tokens
-        .into_iter()
-        .find(|token| token.id == id)
-        .ok_or_else(|| CliError::Refused(format!("no token has the id {id}")))
+    )
 }
 
 async fn revoke(client: &ApiClient, id_prefix: &str, printer: &Printer) -> Result<(), CliError> {

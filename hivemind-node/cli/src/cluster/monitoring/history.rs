@@ -6,7 +6,7 @@ use hivemind_api::model::{
 };
 use hivemind_core::ids::NodeId;
 
-use crate::cluster::access::credentials::describe;
+use crate::cluster::access::credentials::describe_grants;
 use crate::cluster::member_lookup::member_name;
 use crate::cluster::role_list::{describe_roles, regions_in, roles_in};
 use crate::connection::client::ApiClient;
@@ -93,12 +93,8 @@ fn format_current_state(history: &MemberHistory) -> String {
             format_time(member.restarting_until_ms)
         ),
     };
-    let grants = describe(None, &member.grants);
-    let reason = member
-        .drain_reason
-        .as_ref()
-        .map(|reason| format!(" ({reason})"))
-        .unwrap_or_default();
+    let grants = describe_grants(&member.grants);
+    let reason = reason_note(member.drain_reason.as_deref());
     let drained = if member.drained {
         format!(", and drained{reason}: clients do not get its services")
     } else {
@@ -112,6 +108,11 @@ fn format_current_state(history: &MemberHistory) -> String {
         member.id,
         site_note(member.site.as_deref())
     )
+}
+
+/// The reason of a drain in brackets, if it has one.
+pub(super) fn reason_note(reason: Option<&str>) -> String {
+    reason.map_or_else(String::new, |reason| format!(" ({reason})"))
 }
 
 fn site_note(site: Option<&str>) -> String {
@@ -178,45 +179,28 @@ fn format_event(event: &Event) -> String {
         }
         Event::Left {
             member,
-            reason: LeaveReason::Failed,
+            reason,
             reporters,
-        } => {
-            let reporters: Vec<String> = reporters.iter().map(member_name).collect();
-            format!(
-                "removed as failed: member {}, reported by {}",
-                member.id,
-                reporters.join(", ")
-            )
-        }
-        Event::Left {
-            member,
-            reason: LeaveReason::Requested,
-            ..
-        } => format!("left on request: member {}", member.id),
-        Event::Left {
-            member,
-            reason: LeaveReason::Evicted,
-            ..
-        } if member.id == NodeId::NONE.to_string() => {
-            "evicted while it was not a member".to_owned()
-        }
-        Event::Left {
-            member,
-            reason: LeaveReason::Evicted,
-            ..
-        } => format!("evicted: member {}", member.id),
-        Event::VotingStatusChanged {
-            voting_status: VotingStatus::None,
-            ..
-        } => "is no longer a voter or learner".to_owned(),
-        Event::VotingStatusChanged {
-            voting_status: VotingStatus::Learner,
-            ..
-        } => "became a learner".to_owned(),
-        Event::VotingStatusChanged {
-            voting_status: VotingStatus::Voter,
-            ..
-        } => "became a voter".to_owned(),
+        } => match reason {
+            LeaveReason::Failed => {
+                let reporters: Vec<String> = reporters.iter().map(member_name).collect();
+                format!(
+                    "removed as failed: member {}, reported by {}",
+                    member.id,
+                    reporters.join(", ")
+                )
+            }
+            LeaveReason::Requested => format!("left on request: member {}", member.id),
+            LeaveReason::Evicted if member.id == NodeId::NONE.to_string() => {
+                "evicted while it was not a member".to_owned()
+            }
+            LeaveReason::Evicted => format!("evicted: member {}", member.id),
+        },
+        Event::VotingStatusChanged { voting_status, .. } => match voting_status {
+            VotingStatus::None => "is no longer a voter or learner".to_owned(),
+            VotingStatus::Learner => "became a learner".to_owned(),
+            VotingStatus::Voter => "became a voter".to_owned(),
+        },
         Event::Restarting { until_ms, .. } => format!(
             "announced a restart, expected back by {}",
             format_time(Some(*until_ms))
@@ -254,14 +238,14 @@ fn format_event(event: &Event) -> String {
             )
         }
         Event::GrantsChanged { grants, .. } => {
-            format!("its rights were changed: it has {}", describe(None, grants))
+            format!(
+                "its rights were changed: it has {}",
+                describe_grants(grants)
+            )
         }
         Event::PermissionsChanged { .. } => "an operator changed what it may do".to_owned(),
         Event::Drained { reason, .. } => {
-            let reason = reason
-                .as_ref()
-                .map(|reason| format!(" ({reason})"))
-                .unwrap_or_default();
+            let reason = reason_note(reason.as_deref());
             format!("was drained{reason}: clients do not get its services")
         }
         Event::Resumed { .. } => "was resumed: clients get its services again".to_owned(),

@@ -3,6 +3,7 @@
 use hivemind_api::model::{Certificate, Role, Status, VotingStatus};
 use serde::Serialize;
 
+use super::history::reason_note;
 use super::problems;
 use crate::cluster::member_lookup::member_name;
 use crate::cluster::members::voting_status_name;
@@ -197,11 +198,7 @@ fn format_condition(status: &Status) -> String {
     match status.leader_last_contact_ms {
         _ if !problems.is_empty() => problems.join("; "),
         _ if status.drained => {
-            let reason = status
-                .drain_reason
-                .as_ref()
-                .map(|reason| format!(" ({reason})"))
-                .unwrap_or_default();
+            let reason = reason_note(status.drain_reason.as_deref());
             let others = if status.problems.is_empty() {
                 ""
             } else {
