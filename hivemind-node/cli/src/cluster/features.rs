@@ -12,7 +12,6 @@ use serde_json::json;
 use super::lock_out;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::confirm;
 use crate::terminal::printer::Printer;
 
 const FEATURES: &str = "/api/v1/features";
@@ -126,8 +125,7 @@ async fn enable(
     let effect = "if any of these absent hosts has an older version, this locks it out, and only an upgrade on the host itself helps";
     if !yes && would_enable(client, choice).await? {
         let absent = lock_out::absent_hosts(client).await?;
-        lock_out::warn(effect, &absent, printer);
-        confirm(absent.is_empty(), printer)?;
+        lock_out::ask(effect, &absent, printer)?;
     }
     change(client, Action::Enable, choice, printer).await?;
     if yes {

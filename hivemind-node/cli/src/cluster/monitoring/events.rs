@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use hivemind_api::model::{EventPage, Gap, LoggedEvent};
-use hivemind_client::internal::{EventSource, ServerSentEvent};
+use hivemind_client::internal::ServerSentEvent;
 use serde_json::{Value, json};
 
 use crate::connection::client::ApiClient;
@@ -63,23 +63,17 @@ async fn follow_from(
     printer: &Printer,
     after: Option<String>,
 ) -> Result<(), CliError> {
-    let open = async |after: &mut Option<String>| open_stream(client, printer, after).await;
+    let open = async |after: &mut Option<String>| {
+        // Without a position, the past events come first.
+        if after.is_none() {
+            print_past(client, printer, after).await?;
+        }
+        client.stream(PATH, after.as_deref()).await
+    };
     follow(client, printer, after, open, |event| {
         print_received(client, printer, event).map(ControlFlow::Continue)
     })
     .await
-}
-
-/// Opens a stream of the events after a position. Without a position, prints the past events first.
-async fn open_stream(
-    client: &ApiClient,
-    printer: &Printer,
-    after: &mut Option<String>,
-) -> Result<EventSource, CliError> {
-    if after.is_none() {
-        print_past(client, printer, after).await?;
-    }
-    client.stream(PATH, after.as_deref()).await
 }
 
 fn print_received(

@@ -48,54 +48,41 @@ pub(crate) enum VotersSubcommand {
 
 pub(crate) async fn list(client: &ApiClient, printer: &Printer) -> Result<(), CliError> {
     let report: Voters = client.get("/api/v1/voters").await?;
-    printer.data(
-        &report,
-        |Voters {
-             voters,
-             leader,
-             groups,
-             progress,
-             placements,
-             state_machines,
-             ..
-         }| {
-            let row = |voter: &Voter| {
-                let is_leader = leader
-                    .as_ref()
-                    .is_some_and(|leader| leader.id == voter.member.id);
-                let voter_override = match voter.voter_override {
-                    None => "",
-                    Some(VoterOverride::Always) => "added",
-                    Some(VoterOverride::Never) => "removed",
-                };
-                vec![
-                    member_name(&voter.member),
-                    voter.member.id.clone(),
-                    site_of(&voter.member, placements),
-                    voting_status_name(voter.voting_status).to_owned(),
-                    printer.state(voter.state),
-                    if is_leader { "yes" } else { "" }.to_owned(),
-                    voter_override.to_owned(),
-                ]
-            };
-            let rows: Vec<_> = voters.iter().map(row).collect();
-            let groups = describe_groups(groups, placements, state_machines);
-            table_with_regions(
-                &[
-                    "NAME",
-                    "ID",
-                    SITE,
-                    "VOTING STATUS",
-                    "STATE",
-                    "LEADER",
-                    "OVERRIDE",
-                ],
-                rows,
-            ) + "\n"
-                + &groups
-                + &describe_progress(progress, state_machines)
-        },
-    )
+    printer.data(&report, |report| describe_voters(report, printer))
+}
+
+fn describe_voters(report: &Voters, printer: &Printer) -> String {
+    let leader = report.leader.as_ref();
+    let row = |voter: &Voter| {
+        let is_leader = leader.is_some_and(|leader| leader.id == voter.member.id);
+        let voter_override = match voter.voter_override {
+            None => "",
+            Some(VoterOverride::Always) => "added",
+            Some(VoterOverride::Never) => "removed",
+        };
+        vec![
+            member_name(&voter.member),
+            voter.member.id.clone(),
+            site_of(&voter.member, &report.placements),
+            voting_status_name(voter.voting_status).to_owned(),
+            printer.state(voter.state),
+            if is_leader { "yes" } else { "" }.to_owned(),
+            voter_override.to_owned(),
+        ]
+    };
+    let headers = [
+        "NAME",
+        "ID",
+        SITE,
+        "VOTING STATUS",
+        "STATE",
+        "LEADER",
+        "OVERRIDE",
+    ];
+    let table = table_with_regions(&headers, report.voters.iter().map(row).collect());
+    let groups = describe_groups(&report.groups, &report.placements, &report.state_machines);
+    let progress = describe_progress(&report.progress, &report.state_machines);
+    format!("{table}\n{groups}{progress}")
 }
 
 /// The site of a voter. Empty for other members.
