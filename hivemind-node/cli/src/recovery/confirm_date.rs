@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::confirm;
+use crate::terminal::input::confirm_effect;
 use crate::terminal::printer::Printer;
 
 #[derive(Clone, Debug, Args)]
@@ -42,13 +42,11 @@ pub(crate) async fn run(
             .map(|region| region.name)
             .collect(),
     };
-    if !args.yes {
-        printer.note(&format!(
-            "this removes the records in {} that are too old by the clock of the node at {client}. Check its date first",
-            names.join(", ")
-        ));
-    }
-    confirm(args.yes, printer)?;
+    let effect = format!(
+        "this removes the records in {} that are too old by the clock of the node at {client}. Check its date first",
+        names.join(", ")
+    );
+    confirm_effect(args.yes, &effect, printer)?;
 
     // A region that is out of reach must not hold up the others.
     let mut regions = Vec::new();

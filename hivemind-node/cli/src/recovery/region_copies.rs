@@ -18,7 +18,7 @@ use crate::cluster::member_lookup::member_name;
 use crate::cluster::raft_groups::copy_progress::follow_new_voters;
 use crate::connection::client::ApiClient;
 use crate::error::CliError;
-use crate::terminal::input::confirm;
+use crate::terminal::input::{confirm, confirm_effect};
 use crate::terminal::printer::Printer;
 use crate::value_parsers::parse_copy_id;
 
@@ -96,12 +96,10 @@ pub(crate) async fn delete(
     is_confirmed: bool,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    if !is_confirmed {
-        printer.note(&format!(
-            "this deletes the copy {id} on this host, which may have records that no other host has"
-        ));
-    }
-    confirm(is_confirmed, printer)?;
+    let effect = format!(
+        "this deletes the copy {id} on this host, which may have records that no other host has"
+    );
+    confirm_effect(is_confirmed, &effect, printer)?;
     let deleted: RegionCopy = client
         .write_once(ApiRequest::new(Method::DELETE, format!("{PATH}/{id}")))
         .await?;
@@ -160,21 +158,17 @@ pub(crate) async fn recover(
         }
     };
     printer.result(&region, |region| {
-        if region.hosts.iter().all(|host| !host.voter) {
-            return format!(
-                "the state machine {} continues with the copy of this host, when a host with its program joins\n",
-                region.name
-            );
+        let name = &region.name;
+        match region.hosts.iter().find(|host| host.voter) {
+            Some(voter) => format!(
+                "the region {name} continues with the copy of {}\n",
+                member_name(&voter.member)
+            ),
+            None => format!(
+                "the state machine {name} continues with the copy of this host, when a host with \
+                 its program joins\n"
+            ),
         }
-        let voter = region
-            .hosts
-            .iter()
-            .find(|host| host.voter)
-            .map_or("this host".to_owned(), |host| member_name(&host.member));
-        format!(
-            "the region {} continues with the copy of {voter}\n",
-            region.name
-        )
     })?;
     follow_new_voters(client, name, printer).await;
     Ok(())

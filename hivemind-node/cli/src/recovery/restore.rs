@@ -549,14 +549,13 @@ async fn ask_running_members(
             "no host of this cluster answers at {silent}; correct --running-host, or omit it if the host is off"
         )));
     }
-    let newest = |answers: &[(SocketAddr, ClusterStatus)],
-                  is_counted: fn(&ClusterStatus) -> bool| {
+    let newest = |is_counted: fn(&ClusterStatus) -> bool| {
         let counted = answers.iter().filter(|(_, status)| is_counted(status));
         counted
             .max_by_key(|(_, status)| (status.generation, status.progress))
             .cloned()
     };
-    if let Some((address, _)) = newest(&answers, |status| status.is_voter) {
+    if let Some((address, _)) = newest(|status| status.is_voter) {
         return Err(CliError::Refused(format!(
             "{0} at {address} is a voter that still runs, and has newer data than the backup: run `hivemind recover` there. To use the backup \
              nevertheless, stop the daemon of {0} first",
@@ -578,7 +577,7 @@ async fn ask_running_members(
             count - answers.len()
         ));
     }
-    Ok(newest(&answers, |_| true).map(|(_, status)| status))
+    Ok(newest(|_| true).map(|(_, status)| status))
 }
 
 /// Asks the hosts for their replicas, and describes what becomes of each region.
@@ -604,17 +603,15 @@ async fn region_plan(
             .iter()
             .all(|name| plan.name.as_deref() != Some(name.as_str()))
     });
-    let goes_back = |name: &RegionName| match state.is_state_machine(name) {
-        true => format!(
-            "\n\
-             The state machine {name} is rolled back to its state in the backup. Its hosts set \
+    let goes_back = |name: &RegionName| {
+        let (kind, content) = match state.is_state_machine(name) {
+            true => ("state machine", "state"),
+            false => ("region", "records"),
+        };
+        format!(
+            "\nThe {kind} {name} is rolled back to its {content} in the backup. Its hosts set \
              their copies aside."
-        ),
-        false => format!(
-            "\n\
-             The region {name} is rolled back to its records in the backup. Its hosts set their \
-             copies aside."
-        ),
+        )
     };
     let without_copy = |name: &str| match RegionName::new(name)
         .is_ok_and(|name| backup.has_region(&name))

@@ -50,14 +50,10 @@ impl Download<'_> {
                     .await
             }
             Source::Region(client, name) => {
+                let path = format!("/api/v1/regions/{name}/backup");
+                let options = BackupOptions::default();
                 let head = self
-                    .receive(
-                        client,
-                        &format!("/api/v1/regions/{name}/backup"),
-                        BackupOptions::default(),
-                        &mut Vec::new(),
-                        write,
-                    )
+                    .receive(client, &path, options, &mut Vec::new(), write)
                     .await?;
                 // The voter passes on whatever the host sends.
                 if RegionBackup::only_region_of(&head.backup)
@@ -97,7 +93,7 @@ impl Download<'_> {
         self,
         client: &ApiClient,
         path: &str,
-        options: BackupOptions,
+        mut options: BackupOptions,
         failures: &mut Vec<String>,
         mut write: impl FnMut(&[u8]) -> Result<(), CliError>,
     ) -> Result<BackupFile, CliError> {
@@ -105,21 +101,13 @@ impl Download<'_> {
             scanner,
             can_continue,
         } = self;
-        let saved_files = scanner
+        options.saved_files = scanner
             .files()
             .keys()
             .take(MAX_SAVED_FILES)
             .map(ToString::to_string)
             .collect();
-        let mut response = client
-            .download(
-                path,
-                &BackupOptions {
-                    saved_files,
-                    ..options
-                },
-            )
-            .await?;
+        let mut response = client.download(path, &options).await?;
         *failures = response
             .headers
             .get_all(BACKUP_FAILURE)
