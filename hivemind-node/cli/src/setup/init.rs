@@ -137,13 +137,7 @@ async fn create_cluster(
         }
         result => result.map_err(CliError::refused)?,
     };
-    let prepare = async {
-        let credential = create_first_credential(node.handle()).await?;
-        hold_features(node.handle(), &held)
-            .await
-            .map(|()| credential)
-    };
-    let credential = prepare.await;
+    let credential = prepare_cluster(node.handle(), held).await;
     node.stop().await;
     Ok((cluster, credential?, setup))
 }
@@ -165,37 +159,27 @@ pub(crate) async fn wait_until_leader(handle: &NodeHandle) -> Result<(), CliErro
     }
 }
 
-/// Waits until the node is the leader, and creates a credential with admin access.
-async fn create_first_credential(handle: &NodeHandle) -> Result<NewCredential, CliError> {
+/// Waits until the node is the leader, creates a credential with admin access, and holds features.
+async fn prepare_cluster(
+    handle: &NodeHandle,
+    held: BTreeSet<FeatureName>,
+) -> Result<NewCredential, CliError> {
     wait_until_leader(handle).await?;
     let label = Label::new("first admin").map_err(CliError::refused)?;
-    handle
-        .create_credential(
-            label,
-            Some(Right::Admin),
-            Grants::on_everything(Right::Admin),
-        )
+    let grants = Grants::on_everything(Right::Admin);
+    let credential = handle
+        .create_credential(label, Some(Right::Admin), grants)
         .await
-        .map_err(CliError::refused)
-}
-
-async fn hold_features(
-    handle: &NodeHandle,
-    features: &BTreeSet<FeatureName>,
-) -> Result<(), CliError> {
-    for feature in features {
-        if !matches!(
-            handle
-                .propose(ControlOperation::HoldFeature {
-                    feature: feature.clone()
-                })
-                .await,
-            Outcome::Committed { .. }
-        ) {
+        .map_err(CliError::refused)?;
+    for feature in held {
+        let hold = ControlOperation::HoldFeature {
+            feature: feature.clone(),
+        };
+        if !matches!(handle.propose(hold).await, Outcome::Committed { .. }) {
             return Err(CliError::Refused(format!(
                 "the first voter did not store the hold on the feature {feature}; try again"
             )));
         }
     }
-    Ok(())
+    Ok(credential)
 }

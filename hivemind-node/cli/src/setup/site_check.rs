@@ -1,21 +1,16 @@
 //! Compares the site of this host with those of the others, for `join` and `doctor`.
 
-use hivemind_api::model::Members;
 use hivemind_core::role::{Check, CheckStatus};
 use hivemind_daemon::UnknownSite;
 use hivemind_daemon::settings_file::NodeSettings;
 
 use crate::connection::client::ApiClient;
-use crate::connection::pagination::fetch_all;
+use crate::connection::pagination::fetch_members;
 
 /// `None` if the cluster has no sites, or the daemon does not respond.
 pub(super) async fn check_site(settings: &NodeSettings) -> Option<Check> {
-    let list: Members = fetch_all(
-        &ApiClient::for_socket(&settings.http.socket),
-        "/api/v1/members",
-    )
-    .await
-    .ok()?;
+    let client = ApiClient::for_socket(&settings.http.socket);
+    let list = fetch_members(&client).await.ok()?;
     let (own, others): (Vec<_>, Vec<_>) = list
         .members
         .iter()

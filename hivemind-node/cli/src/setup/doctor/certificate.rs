@@ -33,31 +33,22 @@ pub(super) fn check(
         "key",
         format!("public key {}", hivemind_core::keys::Keys::public(&*keys)),
     ));
-    match enroll::load_certificate(&settings.data_dir, &keys) {
+    let fault = match enroll::load_certificate(&settings.data_dir, &keys) {
         Ok(Some(identity)) => {
             checks.extend(identity.validity().into_iter().flat_map(check_validity));
             checks.extend(check_https_addresses(settings, &identity));
-            Some(identity)
+            return Some(identity);
         }
         Ok(None) if enroll::is_ephemeral(&settings.data_dir) => {
-            checks.push(fail(
-                "certificate",
-                "this ephemeral host is not admitted now; its daemon joins with the token file when its name is free",
-            ));
-            None
+            "this ephemeral host is not admitted now; its daemon joins with the token file when \
+             its name is free"
+                .to_owned()
         }
-        Ok(None) => {
-            checks.push(fail(
-                "certificate",
-                "the certificate is missing; run `hivemind join TOKEN`",
-            ));
-            None
-        }
-        Err(error) => {
-            checks.push(fail("certificate", error.to_string()));
-            None
-        }
-    }
+        Ok(None) => "the certificate is missing; run `hivemind join TOKEN`".to_owned(),
+        Err(error) => error.to_string(),
+    };
+    checks.push(fail("certificate", fault));
+    None
 }
 
 /// If the node serves HTTPS, checks that its certificate is valid for all its addresses.

@@ -26,6 +26,7 @@ const SYSTEMCTL_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> Vec<CheckResult> {
     let mut checks = vec![check_socket(&settings.http.socket, status.is_some())];
     if let Some(status) = status {
+        let client = ApiClient::for_socket(&settings.http.socket);
         checks.push(check_status(settings, status));
         checks.extend(
             status
@@ -33,21 +34,17 @@ pub(super) async fn check(settings: &NodeSettings, status: Option<&Status>) -> V
                 .iter()
                 .map(|problem| warn("problem", problem.message.clone())),
         );
-        match problems::reported_by_others(&ApiClient::for_socket(&settings.http.socket), status)
-            .await
-        {
+        match problems::reported_by_others(&client, status).await {
             Ok(others) => checks.extend(others.into_iter().map(|message| warn("problem", message))),
             Err(error) => checks.push(unchecked("problem", &error)),
         }
-        checks.push(check_members(settings).await);
-        checks.extend(check_site(settings).await.map(|site| CheckResult {
-            check: "site".into(),
-            status: site.status,
-            message: site.message,
-        }));
-        checks.extend(check_grants(settings).await);
+        checks.push(check_members(&client).await);
+        if let Some(site) = check_site(settings).await {
+            checks.push(CheckResult::new("site", site.status, site.message));
+        }
+        checks.extend(check_grants(&client).await);
         checks.extend(
-            check_resolver(settings)
+            check_resolver(&client)
                 .await
                 .unwrap_or_else(|error| Some(unchecked("resolver", &error))),
         );
@@ -128,11 +125,8 @@ fn check_status(settings: &NodeSettings, status: &Status) -> CheckResult {
 }
 
 /// Checks whether the daemon reaches all members.
-async fn check_members(settings: &NodeSettings) -> CheckResult {
-    let members: Members = match ApiClient::for_socket(&settings.http.socket)
-        .get("/api/v1/members")
-        .await
-    {
+async fn check_members(client: &ApiClient) -> CheckResult {
+    let members: Members = match client.get("/api/v1/members").await {
         Ok(members) => members,
         Err(error) => return unchecked("members", &error),
     };
@@ -159,12 +153,7 @@ async fn check_members(settings: &NodeSettings) -> CheckResult {
             format!("{known} members are known, and none of them is known to be unreachable"),
         ),
         Some(first) => {
-            let names = unreachable
-                .iter()
-                .take(5)
-                .copied()
-                .collect::<Vec<_>>()
-                .join(", ");
+            let names = unreachable[..unreachable.len().min(5)].join(", ");
             warn(
                 "members",
                 format!(
@@ -185,12 +174,12 @@ fn unchecked(check: &'static str, error: &CliError) -> CheckResult {
 }
 
 /// Only warns, because the node works without it, and this machine may have no clients.
-async fn check_resolver(settings: &NodeSettings) -> Result<Option<CheckResult>, CliError> {
+async fn check_resolver(client: &ApiClient) -> Result<Option<CheckResult>, CliError> {
     let resolver = Resolver::from_environment()?;
     if resolver == Resolver::Off {
         return Ok(None);
     }
-    let servers = Servers::fetch(&ApiClient::for_socket(&settings.http.socket), None).await?;
+    let servers = Servers::fetch(client, None).await?;
     let result = client_path::check_resolver(resolver, &servers).await;
     Ok(result.map(|(works, message)| {
         if works {
@@ -202,11 +191,8 @@ async fn check_resolver(settings: &NodeSettings) -> Result<Option<CheckResult>, 
 }
 
 /// Warns if the grants of the cluster are off.
-async fn check_grants(settings: &NodeSettings) -> Option<CheckResult> {
-    let GrantsSetting { enabled } = match ApiClient::for_socket(&settings.http.socket)
-        .get("/api/v1/grants")
-        .await
-    {
+async fn check_grants(client: &ApiClient) -> Option<CheckResult> {
+    let GrantsSetting { enabled } = match client.get("/api/v1/grants").await {
         Ok(setting) => setting,
         Err(error) => return Some(unchecked("grants", &error)),
     };

@@ -25,42 +25,27 @@ const SLOW_SYNC: Duration = Duration::from_millis(50);
 /// The number of latency measurements. The median counts.
 const MEASUREMENTS: usize = 5;
 
-pub(super) fn check(settings: &NodeSettings) -> Vec<CheckResult> {
+/// The error says why the directory cannot be checked at all.
+pub(super) fn check(settings: &NodeSettings) -> Result<Vec<CheckResult>, String> {
     let folder = &settings.data_dir;
     let shown = folder.display();
-    let metadata = match fs::metadata(folder) {
-        Ok(metadata) if metadata.is_dir() => metadata,
-        Ok(_) => {
-            return vec![fail(
-                "data",
-                format!("{shown} is not a directory; change data_dir"),
-            )];
+    let metadata = fs::metadata(folder).map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => {
+            format!("{shown} does not exist; create it with `hivemind init` or `hivemind join`")
         }
-        Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            return vec![fail(
-                "data",
-                format!(
-                    "{shown} does not exist; create it with `hivemind init` or `hivemind join`"
-                ),
-            )];
-        }
-        Err(error) => {
-            return vec![fail(
-                "data",
-                format!("{shown}: {error}; run this command as the daemon's user or as root"),
-            )];
-        }
-    };
-    // The check of the disk would write to the directory.
-    if let Err(error) = hivemind_storage::refuse_newer_data(folder) {
-        return vec![fail("data", error.to_string())];
+        _ => format!("{shown}: {error}; run this command as the daemon's user or as root"),
+    })?;
+    if !metadata.is_dir() {
+        return Err(format!("{shown} is not a directory; change data_dir"));
     }
+    // The check of the disk would write to the directory.
+    hivemind_storage::refuse_newer_data(folder).map_err(|error| error.to_string())?;
     let mut checks = vec![
         check_owner(folder, metadata.uid(), metadata.mode() & 0o777),
         check_identity(folder, &settings.name),
     ];
     checks.extend(check_disk(folder));
-    checks
+    Ok(checks)
 }
 
 /// Checks the free space and the latency of the disk with this directory.

@@ -31,28 +31,26 @@ struct CheckResult {
     message: String,
 }
 
-fn ok(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult {
-        check: check.into(),
-        status: CheckStatus::Ok,
-        message: message.into(),
+impl CheckResult {
+    fn new(check: impl Into<Cow<'static, str>>, status: CheckStatus, message: String) -> Self {
+        CheckResult {
+            check: check.into(),
+            status,
+            message,
+        }
     }
+}
+
+fn ok(check: &'static str, message: impl Into<String>) -> CheckResult {
+    CheckResult::new(check, CheckStatus::Ok, message.into())
 }
 
 fn warn(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult {
-        check: check.into(),
-        status: CheckStatus::Warn,
-        message: message.into(),
-    }
+    CheckResult::new(check, CheckStatus::Warn, message.into())
 }
 
 fn fail(check: &'static str, message: impl Into<String>) -> CheckResult {
-    CheckResult {
-        check: check.into(),
-        status: CheckStatus::Fail,
-        message: message.into(),
-    }
+    CheckResult::new(check, CheckStatus::Fail, message.into())
 }
 
 /// The output of `hivemind doctor`.
@@ -126,7 +124,7 @@ async fn run_checks(server: &ServerArgs) -> Vec<CheckResult> {
             ),
         ));
     }
-    checks.extend(data_folder::check(&settings));
+    checks.extend(data_folder::check(&settings).unwrap_or_else(|why| vec![fail("data", why)]));
     // A daemon that waits with its token lacks an identity, and a seed has its port without a status.
     // Advice about these would create a second cluster, or stop the seed.
     let mut identity = None;
@@ -169,15 +167,9 @@ fn check_roles(settings: &NodeSettings, daemon: Option<&Status>) -> Vec<CheckRes
             .take_apply()
             .map(|apply| apply.check(is_running))
             .unwrap_or_default();
-        checks.extend(
-            results
-                .into_iter()
-                .map(|Check { status, message }| CheckResult {
-                    check: name.clone().into(),
-                    status,
-                    message,
-                }),
-        );
+        for Check { status, message } in results {
+            checks.push(CheckResult::new(name.clone(), status, message));
+        }
     }
     checks
 }

@@ -137,16 +137,20 @@ fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
     members
 }
 
+/// The addresses of the few members to ask, preferably those that can vote.
+fn addresses_to_ask(mut members: Vec<MemberInfo>) -> impl Iterator<Item = SocketAddr> {
+    members.sort_by_cached_key(|member| !member.voter_eligible);
+    members
+        .into_iter()
+        .filter_map(|member| member.addresses.first().copied())
+        .take(MAX_ASKED_MEMBERS)
+}
+
 /// Names the seeds and known members that only small packets reach.
 pub(super) async fn check_mtu(settings: &NodeSettings) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
-    members.sort_by_cached_key(|member| !member.voter_eligible);
-    let known = members
-        .iter()
-        .filter_map(|member| member.addresses.first().copied())
-        .take(MAX_ASKED_MEMBERS);
-    let addresses: BTreeSet<SocketAddr> = known
+    let addresses: BTreeSet<SocketAddr> = addresses_to_ask(members)
         .chain(settings.seeds.iter().filter_map(Seed::address))
         .collect();
     let check = |address| async move { has_small_mtu(address).await.then_some(address) };
@@ -213,23 +217,18 @@ pub(super) async fn check_seeds(
     let Some(identity) = identity else {
         return checks;
     };
-    let asked = if reachable.is_empty() {
-        None
-    } else {
-        Some(check_membership(settings, identity, &reachable).await)
-    };
-    if let Some(result) = asked
-        .as_ref()
-        .filter(|result| result.status != CheckStatus::Warn)
-    {
-        checks.push(result.clone());
-        return checks;
+    let mut result: Option<CheckResult> = None;
+    if !reachable.is_empty() {
+        result = Some(check_membership(settings, identity, &reachable).await);
     }
     // The seeds may have left the cluster, or were evicted like this node.
-    match ask_known_members(settings, identity).await {
-        Some(result) => checks.push(result),
-        None => checks.extend(asked),
+    if result
+        .as_ref()
+        .is_none_or(|result| result.status == CheckStatus::Warn)
+    {
+        result = ask_known_members(settings, identity).await.or(result);
     }
+    checks.extend(result);
     checks
 }
 
@@ -240,15 +239,10 @@ pub(super) async fn check_other_instance(
     identity: &NodeIdentity,
 ) -> Option<CheckResult> {
     let key = identity.keys().public();
-    let (own, mut others): (Vec<_>, Vec<_>) = known_members(settings)
+    let (own, others): (Vec<_>, Vec<_>) = known_members(settings)
         .into_iter()
         .partition(|member| member.key == key);
-    others.sort_by_cached_key(|member| !member.voter_eligible);
-    let known = others
-        .iter()
-        .filter_map(|member| member.addresses.first().copied())
-        .take(MAX_ASKED_MEMBERS);
-    let asked = known
+    let asked = addresses_to_ask(others)
         .chain(settings.seeds.iter().filter_map(Seed::address))
         .collect();
     let mut addresses: Vec<SocketAddr> = own
@@ -282,15 +276,10 @@ async fn ask_known_members(
 ) -> Option<CheckResult> {
     let mut members = known_members(settings);
     members.retain(|member| member.name != settings.name);
-    members.sort_by_cached_key(|member| !member.voter_eligible);
     let mut result = None;
-    for address in members
-        .iter()
-        .filter_map(|member| member.addresses.first())
-        .take(MAX_ASKED_MEMBERS)
-    {
-        if check_reachable(identity, *address).await.is_ok() {
-            let answer = check_membership(settings, identity, &[*address]).await;
+    for address in addresses_to_ask(members) {
+        if check_reachable(identity, address).await.is_ok() {
+            let answer = check_membership(settings, identity, &[address]).await;
             let is_final = answer.status != CheckStatus::Warn;
             result = Some(answer);
             if is_final {
