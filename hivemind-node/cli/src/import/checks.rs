@@ -50,12 +50,11 @@ impl Check {
         Ok(check)
     }
 
-    /// A check outside of any service.
-    pub(super) fn of_file(fields: Fields) -> Result<Self, String> {
-        Check::translate(fields, None)
-    }
-
-    fn translate(mut fields: Fields, default_id: Option<String>) -> Result<Self, String> {
+    /// A check outside of any service has no default for its id.
+    pub(super) fn translate(
+        mut fields: Fields,
+        default_id: Option<String>,
+    ) -> Result<Self, String> {
         let name = fields.text("name")?;
         let id = fields
             .text("id")?

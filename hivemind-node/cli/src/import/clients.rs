@@ -181,22 +181,15 @@ fn verify_endpoints(
         groups.insert(endpoints.on_loopback().right(), vec!["loopback".to_owned()]);
     }
     for name in &endpoints.names {
-        let subject = format!("the name {name}");
-        if endpoints.admits_name(name) {
-            plan.add(
-                Kind::Client,
-                subject,
-                Verdict::Same,
-                "it works like its address",
-            );
+        let (verdict, detail) = if endpoints.admits_name(name) {
+            (Verdict::Same, "it works like its address")
         } else {
-            plan.add(
-                Kind::Client,
-                subject,
+            (
                 Verdict::Differs,
                 "all requests fail, because http.allowed_hosts lacks it",
-            );
-        }
+            )
+        };
+        plan.add(Kind::Client, format!("the name {name}"), verdict, detail);
     }
     groups
 }

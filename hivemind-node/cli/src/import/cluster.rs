@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use data_encoding::BASE64;
 use hivemind_api::model::{
     ConfigDetail, Content, KeyEntries, KeyEntry, KeyPage, ListedInstance, Member, Status, StepBody,
-    TransactionBody, VotingStatus,
+    Stream, StreamBody, TransactionBody, VotingStatus,
 };
 use hivemind_client::internal::{PROTECTED, routes};
 use hivemind_core::role::SettingValue;
@@ -15,6 +15,7 @@ use hivemind_core::wire::region::RegionName;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::NodeSettings;
 use hivemind_records::marked_path;
+use hivemind_sections::CONSUL_ROLE;
 use hivemind_sections::catalog::names;
 
 use super::consul::site::Site;
@@ -24,7 +25,6 @@ use crate::connection::server_address::ServerArgs;
 use crate::error::CliError;
 use crate::terminal::printer::Printer;
 
-pub(super) const CONSUL_ROLE: &str = "consul_api";
 pub(super) const KEY_TABLE: &str = "kv";
 pub(super) const CREDENTIAL_ADVICE: &str =
     "pass --credential-file with a credential that has the admin permission";
@@ -235,12 +235,11 @@ impl Cluster {
 
     /// Whether the grants of this host allow all that these do, also within protected paths.
     pub(super) fn has_grants(&self, grants: &[String]) -> bool {
-        let own: Vec<Grant> = self
+        let known = self
             .own_grants
             .iter()
-            .filter_map(|grant| grant.parse().ok())
-            .collect();
-        let Ok(own) = Grants::new(own) else {
+            .filter_map(|grant| grant.parse::<Grant>().ok());
+        let Ok(own) = Grants::new(known) else {
             return false;
         };
         let is_included = |grant: Grant| {
@@ -284,6 +283,26 @@ pub(super) async fn read_entries(
     Ok(entries)
 }
 
+/// Like [`read_entries`]. `None` if the table does not exist.
+pub(super) async fn find_entries(
+    client: &ApiClient,
+    table: &str,
+    prefix: &str,
+) -> Result<Option<Entries>, CliError> {
+    if !client.exists(&routes::stream(table)).await? {
+        return Ok(None);
+    }
+    read_entries(client, table, prefix).await.map(Some)
+}
+
+pub(super) async fn create_table(client: &ApiClient, table: &str) -> Result<(), CliError> {
+    let request = routes::stream(table).put().json(&StreamBody {
+        table: true,
+        ..StreamBody::default()
+    });
+    client.write_once::<Stream>(request).await.map(drop)
+}
+
 /// With `revision`, the step fails if the key has changed since it was read.
 pub(super) fn set_step(key: String, value: &[u8], flags: u64, revision: Option<u64>) -> StepBody {
     let value = Some(Content::Bytes {
@@ -303,13 +322,9 @@ pub(super) async fn transact(
     client: &ApiClient,
     table: &str,
     steps: Vec<StepBody>,
-) -> Result<(), CliError> {
+) -> Result<KeyEntries, CliError> {
+    let request = routes::transactions(table).post();
     client
-        .write::<KeyEntries>(
-            routes::transactions(table)
-                .post()
-                .json(&TransactionBody { steps }),
-        )
+        .write::<KeyEntries>(request.json(&TransactionBody { steps }))
         .await
-        .map(drop)
 }

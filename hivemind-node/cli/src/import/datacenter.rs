@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use hivemind_client::internal::routes;
 use hivemind_core::role::SettingValue;
 use hivemind_core::wire::region::RegionName;
+use hivemind_sections::CONSUL_ROLE;
 use hivemind_sections::catalog::names;
 use serde::{Deserialize, Serialize};
 
-use super::cluster::{self, CONSUL_ROLE, Cluster};
+use super::cluster::{self, Cluster};
 use super::consul::policy::Rules;
 use super::consul::site::Site;
 use super::ledger::{self, Ledger, TABLE};
@@ -37,19 +37,8 @@ pub(super) struct Datacenters(BTreeMap<String, Datacenter>);
 
 impl Datacenters {
     pub(super) async fn read(client: &ApiClient) -> Result<Self, CliError> {
-        let mut all = Datacenters::default();
-        if !client.exists(&routes::stream(TABLE)).await? {
-            return Ok(all);
-        }
-        for (key, entry) in cluster::read_entries(client, TABLE, FOLDER).await?.by_key {
-            let record = serde_json::from_str(entry.record.text.as_deref().unwrap_or_default());
-            let record = record.map_err(|error| {
-                ledger::damaged(&format!("the key {key} of the table {TABLE}"), error)
-            })?;
-            all.0
-                .insert(key.trim_start_matches(FOLDER).to_owned(), record);
-        }
-        Ok(all)
+        let entries = cluster::find_entries(client, TABLE, FOLDER).await?;
+        ledger::parse_folder(&entries.unwrap_or_default(), FOLDER).map(Datacenters)
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Datacenter> {
@@ -111,21 +100,17 @@ impl Datacenters {
             );
         }
         for other in &site.other_datacenters {
-            let subject = format!("datacenter {other}");
-            match self.get(other) {
-                Some(imported) => plan.add(
-                    Kind::Other,
-                    subject,
+            let (verdict, detail) = match self.get(other) {
+                Some(imported) => (
                     Verdict::Same,
                     format!("its keys are in the region {}", imported.region),
                 ),
-                None => plan.add(
-                    Kind::Other,
-                    subject,
+                None => (
                     Verdict::CannotMove,
-                    "programs lose it unless it moves too; run the import there",
+                    "programs lose it unless it moves too; run the import there".to_owned(),
                 ),
-            }
+            };
+            plan.add(Kind::Other, format!("datacenter {other}"), verdict, detail);
         }
     }
 
@@ -188,17 +173,9 @@ impl Datacenters {
             return Ok(());
         }
         ledger.create_table(&cluster.client).await?;
-        cluster::transact(
-            &cluster.client,
-            TABLE,
-            vec![cluster::set_step(
-                format!("{FOLDER}{name}"),
-                text.as_bytes(),
-                0,
-                None,
-            )],
-        )
-        .await
+        let step = cluster::set_step(format!("{FOLDER}{name}"), text.as_bytes(), 0, None);
+        cluster::transact(&cluster.client, TABLE, vec![step]).await?;
+        Ok(())
     }
 }
 

@@ -5,13 +5,14 @@ use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use hivemind_api::Anonymous;
-use hivemind_base::net::{accepts_remote_clients, has_ipv6};
+use hivemind_base::net::{accepts_remote_clients, has_ipv6, host_name};
 use hivemind_daemon::lasting_addresses;
 use hivemind_daemon::roles::DNS_ROLE;
 use hivemind_daemon::settings_file::HttpTable;
+use hivemind_sections::CONSUL_ROLE;
 
-use super::cluster::{CONSUL_ROLE, Cluster};
-use super::consul::site::{Agent, machine_name};
+use super::cluster::Cluster;
+use super::consul::site::Agent;
 use super::plan::{Kind, Plan, Verdict, assignment};
 use crate::error::CliError;
 
@@ -100,7 +101,7 @@ impl<'a> Endpoints<'a> {
             return Ok(None);
         };
         let static_names = static_names();
-        let machine = machine_name().to_lowercase();
+        let machine = host_name().to_lowercase();
         let mut own = lasting_addresses().map_err(CliError::Refused)?;
         // Debian gives the name of a machine the address 127.0.1.1, which no interface lists.
         own.extend(
@@ -208,28 +209,26 @@ impl<'a> Endpoints<'a> {
         let open = self.open_ips();
         let mut wanted = Vec::new();
         for Endpoint { has_tls, address } in self.all.iter().copied() {
-            if has_tls && (!accepts_remote_clients(address) || open.contains(&address.ip())) {
-                let detail = "this host has no HTTPS on loopback, or on an IP address with plain HTTP; let its clients use HTTP";
-                plan.add_about(
-                    detail,
-                    Kind::Setting,
-                    format!("HTTPS at {address}"),
-                    Verdict::CannotMove,
-                    detail,
-                );
+            if !has_tls {
+                wanted.push(address);
                 continue;
             }
-            if has_tls {
-                let detail = "its clients need a token, the output of `hivemind ca`, and the name of this host for the certificate";
-                plan.add_about(
-                    detail,
-                    Kind::Setting,
-                    format!("HTTPS at {address}"),
+            let (verdict, detail) = if accepts_remote_clients(address)
+                && !open.contains(&address.ip())
+            {
+                wanted.push(address);
+                (
                     Verdict::Differs,
-                    detail,
-                );
-            }
-            wanted.push(address);
+                    "its clients need a token, the output of `hivemind ca`, and the name of this host for the certificate",
+                )
+            } else {
+                (
+                    Verdict::CannotMove,
+                    "this host has no HTTPS on loopback, or on an IP address with plain HTTP; let its clients use HTTP",
+                )
+            };
+            let subject = format!("HTTPS at {address}");
+            plan.add_about(detail, Kind::Setting, subject, verdict, detail);
         }
         let written = || agent.http_addresses.iter().chain(&agent.https_addresses);
         for address in written().filter(|address| tcp_address(address).is_none()) {

@@ -27,65 +27,50 @@ impl Gaps {
         let here = cluster.instances_by_origin();
         let mut gaps = Gaps::default();
         for (node, instance) in site.instances().filter(|(node, _)| node.has_agent()) {
+            let name = &node.name;
+            let id = &instance.id;
             if instance.is_server() {
-                gaps.add_expected(
-                    &node.name,
-                    &instance.id,
-                    "the voters take the place of Consul's servers",
-                );
+                gaps.add_expected(name, id, "the voters take the place of Consul's servers");
                 continue;
             }
-            let Some(host) = cluster.hosts.get(&node.name) else {
-                gaps.add(
-                    &node.name,
-                    &instance.id,
-                    "no member has the name of its node",
-                );
+            let Some(host) = cluster.hosts.get(name) else {
+                gaps.add(name, id, "no member has the name of its node");
                 continue;
             };
-            if node.name != site.agent.node_name {
-                if instance.is_of_nomad() {
-                    gaps.add_expected(&node.name, &instance.id, UNTIL_REGISTRATION);
-                } else if node.has_ttl_check(instance)
-                    && here.contains_key(&(host.name.clone(), instance.id.clone()))
-                {
-                    gaps.add_expected(&node.name, &instance.id, UNTIL_REPORT);
-                } else {
-                    gaps.add(
-                        &node.name,
-                        &instance.id,
-                        "it moves with the import on that host, or the plan there says why not",
-                    );
+            if *name == site.agent.node_name {
+                if !site.own_instances.contains_key(id) {
+                    let reason = "only the catalog has it, and its agent is about to remove it";
+                    gaps.add_expected(name, id, reason);
                 }
-            } else if !site.own_instances.contains_key(&instance.id) {
-                gaps.add_expected(
-                    &node.name,
-                    &instance.id,
-                    "only the catalog has it, and its agent is about to remove it",
-                );
+            } else if instance.is_of_nomad() {
+                gaps.add_expected(name, id, UNTIL_REGISTRATION);
+            } else if node.has_ttl_check(instance)
+                && here.contains_key(&(host.name.clone(), id.clone()))
+            {
+                gaps.add_expected(name, id, UNTIL_REPORT);
+            } else {
+                let reason =
+                    "it moves with the import on that host, or the plan there says why not";
+                gaps.add(name, id, reason);
             }
         }
         gaps
     }
 
     pub(super) fn add(&mut self, node: &str, id: &str, reason: &str) {
-        self.0.insert(
-            (node.to_owned(), id.to_owned()),
-            Gap {
-                reason: reason.to_owned(),
-                is_expected: false,
-            },
-        );
+        self.insert(node, id, reason, false);
     }
 
     pub(super) fn add_expected(&mut self, node: &str, id: &str, reason: &str) {
-        self.0.insert(
-            (node.to_owned(), id.to_owned()),
-            Gap {
-                reason: reason.to_owned(),
-                is_expected: true,
-            },
-        );
+        self.insert(node, id, reason, true);
+    }
+
+    fn insert(&mut self, node: &str, id: &str, reason: &str, is_expected: bool) {
+        let gap = Gap {
+            reason: reason.to_owned(),
+            is_expected,
+        };
+        self.0.insert((node.to_owned(), id.to_owned()), gap);
     }
 
     /// A node without an agent exists here as long as one of its entries does. Without any

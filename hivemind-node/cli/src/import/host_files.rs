@@ -138,23 +138,15 @@ impl HostFiles {
             .filter(|id| !is_in_consul(id))
         {
             let name = self.name_of(&id);
-            match self.withdraw(&id)? {
-                Step::Delete => {
-                    plan.add(
-                        Kind::Service,
-                        &id,
-                        Verdict::Same,
-                        format!("to delete with {name}, because Consul no longer has it"),
-                    );
-                }
-                Step::Keep(reason) => plan.add(
-                    Kind::Service,
-                    &id,
-                    Verdict::Differs,
-                    format!("{name}: {reason}"),
+            let (verdict, detail) = match self.withdraw(&id)? {
+                Step::Delete => (
+                    Verdict::Same,
+                    format!("to delete with {name}, because Consul no longer has it"),
                 ),
-                _ => {}
-            }
+                Step::Keep(reason) => (Verdict::Differs, format!("{name}: {reason}")),
+                _ => continue,
+            };
+            plan.add(Kind::Service, id, verdict, detail);
         }
         Ok(())
     }

@@ -26,9 +26,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
-use hivemind_api::model::{NewRecord, RecordBatch, RecordPage, Stream, StreamBody, Written};
+use hivemind_api::model::{NewRecord, RecordBatch, RecordPage, Written};
 use hivemind_client::internal::{PROTECTED, routes};
 use hivemind_core::keys::hash;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::{self, Entries};
@@ -51,6 +52,15 @@ impl Version {
     /// Only the last part may vary in length.
     pub(super) fn of(parts: &[&[u8]]) -> Self {
         Version(short_hash(parts))
+    }
+
+    /// The version of a thing without content, which only exists or not.
+    pub(super) fn of_mark(exists: bool) -> Self {
+        if exists {
+            Version::of(&[])
+        } else {
+            Version::default()
+        }
     }
 
     pub(super) fn is_absent(&self) -> bool {
@@ -133,28 +143,10 @@ pub(super) struct Ledger {
 impl Ledger {
     /// The ledger that all hosts share.
     pub(super) async fn of_cluster(client: &ApiClient, datacenter: &str) -> Result<Self, CliError> {
-        let exists = client.exists(&routes::stream(TABLE)).await?;
-        let entries = if exists {
-            cluster::read_entries(client, TABLE, "").await?
-        } else {
-            Entries::default()
-        };
-        let mut notes = BTreeMap::new();
-        for (key, entry) in &entries.by_key {
-            let Some(name) = key
-                .strip_prefix(FOLDER)
-                .and_then(|rest| rest.strip_prefix('/'))
-            else {
-                continue;
-            };
-            let note = serde_json::from_str(entry.record.text.as_deref().unwrap_or_default());
-            notes.insert(
-                name.to_owned(),
-                note.map_err(|error| {
-                    damaged(&format!("the key {key} of the table {TABLE}"), error)
-                })?,
-            );
-        }
+        let found = cluster::find_entries(client, TABLE, "").await?;
+        let exists = found.is_some();
+        let entries = found.unwrap_or_default();
+        let notes = parse_folder(&entries, &format!("{FOLDER}/"))?;
         let store = Store::Table {
             exists,
             is_protected: entries.protected.contains(FOLDER),
@@ -235,9 +227,12 @@ impl Ledger {
     /// Whether an interrupted import has announced to create this. If it is missing, only a history
     /// tells whether it was deleted since.
     pub(super) fn has_open_creation(&self, name: &str) -> bool {
-        self.notes
-            .get(name)
-            .is_some_and(|note| note.left.is_absent() && note.announced.is_some())
+        self.open_creation(name).is_some()
+    }
+
+    fn open_creation(&self, name: &str) -> Option<&Announcement> {
+        let note = self.notes.get(name).filter(|note| note.left.is_absent())?;
+        note.announced.as_ref()
     }
 
     /// Notes that the announced write has happened.
@@ -258,14 +253,7 @@ impl Ledger {
         table: &str,
         key: &str,
     ) -> Result<(), CliError> {
-        if !self.has_open_creation(name) {
-            return Ok(());
-        }
-        let announced = self
-            .notes
-            .get(name)
-            .and_then(|note| note.announced.as_ref());
-        let Some(mut after) = announced.map(|write| write.after) else {
+        let Some(mut after) = self.open_creation(name).map(|write| write.after) else {
             return Ok(());
         };
         if !client.exists(&routes::stream(table)).await? {
@@ -362,17 +350,8 @@ impl Ledger {
             ..
         } = &mut self.store
         {
-            cluster::transact(
-                client,
-                TABLE,
-                vec![cluster::set_step(
-                    format!("{PROTECTED}{FOLDER}"),
-                    &[],
-                    0,
-                    None,
-                )],
-            )
-            .await?;
+            let step = cluster::set_step(format!("{PROTECTED}{FOLDER}"), &[], 0, None);
+            cluster::transact(client, TABLE, vec![step]).await?;
             *is_protected = true;
         }
         Ok(())
@@ -384,11 +363,7 @@ impl Ledger {
             ..
         } = &mut self.store
         {
-            let request = routes::stream(TABLE).put().json(&StreamBody {
-                table: true,
-                ..StreamBody::default()
-            });
-            client.write_once::<Stream>(request).await?;
+            cluster::create_table(client, TABLE).await?;
             *exists = true;
         }
         Ok(())
@@ -425,11 +400,27 @@ impl Ledger {
     }
 }
 
+/// The JSON values in a directory of [`TABLE`], by their names there. `folder` ends with a slash.
+pub(super) fn parse_folder<T: DeserializeOwned>(
+    entries: &Entries,
+    folder: &str,
+) -> Result<BTreeMap<String, T>, CliError> {
+    let mut values = BTreeMap::new();
+    for (key, entry) in &entries.by_key {
+        if let Some(name) = key.strip_prefix(folder) {
+            let value = serde_json::from_str(entry.record.text.as_deref().unwrap_or_default())
+                .map_err(|error| damaged(&format!("the key {key} of the table {TABLE}"), error))?;
+            values.insert(name.to_owned(), value);
+        }
+    }
+    Ok(values)
+}
+
 pub(super) fn json(notes: &impl Serialize) -> String {
     serde_json::to_string(notes).expect("notes have only texts and numbers")
 }
 
-pub(super) fn damaged(location: &str, error: impl std::fmt::Display) -> CliError {
+fn damaged(location: &str, error: impl std::fmt::Display) -> CliError {
     CliError::Refused(format!(
         "cannot read {location}, which tells what earlier imports have written: {error}; nothing was changed"
     ))

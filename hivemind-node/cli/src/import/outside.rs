@@ -132,12 +132,9 @@ impl OutsideServices {
         gaps: &mut Gaps,
         plan: &mut Plan,
     ) -> Result<Self, CliError> {
-        let has_table = client.exists(&routes::stream(TABLE)).await?;
-        let here = if has_table {
-            cluster::read_entries(client, TABLE, "srv/").await?
-        } else {
-            Entries::default()
-        };
+        let here = cluster::find_entries(client, TABLE, "srv/")
+            .await?
+            .unwrap_or_default();
         let mut all = OutsideServices {
             here,
             winner,
@@ -190,11 +187,7 @@ impl OutsideServices {
                     Step::Replace => "to update in",
                     _ => "in",
                 };
-                let has_checks = node
-                    .checks
-                    .iter()
-                    .any(|check| check.instance.is_empty() || check.instance == id);
-                if has_checks {
+                if node.checks_for(id).next().is_some() {
                     let detail = format!(
                         "{action} /{path}. Nothing runs its checks: their status stays until a program writes another"
                     );
@@ -216,18 +209,12 @@ impl OutsideServices {
     /// `former` has the paths that an earlier import has written, and Consul no longer has.
     fn plan_deletions(&mut self, former: Vec<String>, ledger: &mut Ledger, plan: &mut Plan) {
         for path in former {
-            match self.decide(&path, None, ledger) {
-                Step::Delete => plan.add(
-                    Kind::OutsideService,
-                    path,
-                    Verdict::Same,
-                    "to delete, because Consul no longer has it",
-                ),
-                Step::Keep(reason) => {
-                    plan.add(Kind::OutsideService, path, Verdict::Differs, reason)
-                }
-                _ => {}
-            }
+            let (verdict, detail) = match self.decide(&path, None, ledger) {
+                Step::Delete => (Verdict::Same, "to delete, because Consul no longer has it"),
+                Step::Keep(reason) => (Verdict::Differs, reason),
+                _ => continue,
+            };
+            plan.add(Kind::OutsideService, path, verdict, detail);
         }
     }
 

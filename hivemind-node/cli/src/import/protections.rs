@@ -60,14 +60,10 @@ impl Protections {
             exceptions: Vec::new(),
             obstacle: None,
         };
-        let mark = Version::of(&[]);
         for path in &wanted {
-            let present = if here.protected.contains(path) {
-                mark.clone()
-            } else {
-                Version::default()
-            };
-            let decision = ledger.decide(ledger_name(cluster, path), mark.clone(), present);
+            let present = Version::of_mark(here.protected.contains(path));
+            let decision =
+                ledger.decide(ledger_name(cluster, path), Version::of_mark(true), present);
             let subject = if path == ALL_KEYS {
                 "all keys"
             } else {
@@ -134,44 +130,27 @@ impl Protections {
             let Some(path) = marked.strip_prefix(EXCEPTION) else {
                 continue;
             };
-            let version_in = |paths: &BTreeSet<String>| {
-                if paths.contains(&marked) {
-                    Version::of(&[])
-                } else {
-                    Version::default()
-                }
-            };
+            let version_in = |paths: &BTreeSet<String>| Version::of_mark(paths.contains(&marked));
             let decision = ledger.decide(
                 ledger_name(cluster, &marked),
                 version_in(wanted),
                 version_in(&self.paths),
             );
-            match decision.step {
+            let (verdict, detail) = match decision.step {
                 Step::Create | Step::Equal => {
-                    plan.add(
-                        Kind::Protection,
-                        path,
-                        Verdict::Same,
-                        "open to hosts, because it needs no token",
-                    );
                     self.paths.insert(marked.clone());
+                    (Verdict::Same, "open to hosts, because it needs no token")
                 }
                 Step::Delete => {
-                    plan.add(
-                        Kind::Protection,
-                        path,
-                        Verdict::Same,
-                        "to close, because its rule has changed",
-                    );
                     self.paths.remove(&marked);
+                    (Verdict::Same, "to close, because its rule has changed")
                 }
-                _ => plan.add(
-                    Kind::Protection,
-                    path,
+                _ => (
                     Verdict::Differs,
                     "an exception for it was added or ended here, and that stays",
                 ),
-            }
+            };
+            plan.add(Kind::Protection, path, verdict, detail);
             if decision.step.writes() {
                 self.exceptions.push((marked, decision));
             }

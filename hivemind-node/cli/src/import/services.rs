@@ -69,7 +69,8 @@ impl Services {
                 .map_err(|reason| invalid(&file, &reason))?;
         }
         for Definition { file, fields } in files.checks.iter().cloned() {
-            all.add_check(Check::of_file(fields).map_err(|reason| invalid(&file, &reason))?);
+            let check = Check::translate(fields, None).map_err(|reason| invalid(&file, &reason))?;
+            all.add_check(check);
         }
         for (position, check) in &all.checks {
             all.positions_by_instance

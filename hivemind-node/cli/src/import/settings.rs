@@ -5,10 +5,11 @@ use hivemind_api::Anonymous;
 use hivemind_api::model::Reloaded;
 use hivemind_core::role::SettingValue;
 use hivemind_daemon::roles::DNS_ROLE;
+use hivemind_sections::CONSUL_ROLE;
 use hivemind_sections::catalog::names;
 use serde_json::{Value, json};
 
-use super::cluster::{CONSUL_ROLE, Cluster};
+use super::cluster::Cluster;
 use super::consul::agent_files::{AgentFiles, Definition};
 use super::consul::fields::Fields;
 use super::consul::policy::{Access, Rules, any_with_prefix};

@@ -395,17 +395,11 @@ impl Rights {
     }
 
     fn text(&self) -> String {
-        let right = self.right.map(|right| {
-            if right == Right::Admin {
-                "the right admin"
-            } else {
-                "the right read"
-            }
-        });
-        let all: Vec<&str> = right
+        let right = RIGHTS
             .into_iter()
-            .chain(self.grants.iter().map(String::as_str))
-            .collect();
+            .find(|(_, known)| Some(*known) == self.right);
+        let mut all = Vec::from_iter(right.map(|(name, _)| name));
+        all.extend(self.grants.iter().map(String::as_str));
         join_or(&all, ", ", "no rights")
     }
 }
@@ -549,37 +543,26 @@ impl Tokens {
             wanted,
             present,
         );
-        match decision.step {
-            Step::Create => {
-                plan.add(
-                    Kind::Token,
-                    subject,
-                    Verdict::Same,
-                    "to open to requests without a token",
-                );
-                let options = CredentialBody {
-                    label: ANONYMOUS_TOKEN_LABEL.to_owned(),
-                    grants: Some(Vec::new()),
-                    ..CredentialBody::default()
-                };
-                self.writes
-                    .push((Write::Create(options, None), vec![decision]));
-                return true;
-            }
-            Step::Equal => plan.add(
-                Kind::Token,
-                subject,
-                Verdict::Same,
-                "open to requests without a token",
-            ),
-            _ => {
-                let detail = format!(
-                    "they need the right read, because the credential `{ANONYMOUS_TOKEN_LABEL}` was revoked here"
-                );
-                plan.add(Kind::Token, subject, Verdict::Differs, detail);
-            }
+        let is_new = decision.step == Step::Create;
+        let revoked = format!(
+            "they need the right read, because the credential `{ANONYMOUS_TOKEN_LABEL}` was revoked here"
+        );
+        let (verdict, detail) = match decision.step {
+            Step::Create => (Verdict::Same, "to open to requests without a token"),
+            Step::Equal => (Verdict::Same, "open to requests without a token"),
+            _ => (Verdict::Differs, revoked.as_str()),
+        };
+        plan.add(Kind::Token, subject, verdict, detail);
+        if is_new {
+            let options = CredentialBody {
+                label: ANONYMOUS_TOKEN_LABEL.to_owned(),
+                grants: Some(Vec::new()),
+                ..CredentialBody::default()
+            };
+            self.writes
+                .push((Write::Create(options, None), vec![decision]));
         }
-        false
+        is_new
     }
 
     /// A token can be valid in several datacenters. The first import owns its credential, and each
@@ -604,13 +587,7 @@ impl Tokens {
             {
                 continue;
             }
-            let version_in = |parts: &BTreeSet<String>| {
-                if parts.contains(part) {
-                    Version::of(&[])
-                } else {
-                    Version::default()
-                }
-            };
+            let version_in = |parts: &BTreeSet<String>| Version::of_mark(parts.contains(part));
             let decision = ledger.decide(name, version_in(&wanted), version_in(&present));
             match decision.step {
                 Step::Create if next.len() >= Grants::MAX => {
@@ -676,22 +653,12 @@ impl Tokens {
         let decision = ledger.decide(name, version(rights.right, &rights.grants), version_here);
         let mut differences = [&rights.losses[..], &rights.service_losses].concat();
         let (action, write) = match (decision.step, present) {
-            (Step::Keep(_), None) => {
-                plan.add(
-                    Kind::Token,
-                    label(token),
-                    Verdict::Differs,
-                    "it was revoked here after an import, and stays revoked",
-                );
-                return false;
-            }
-            (Step::Keep(reason), Some(_)) => {
-                plan.add(
-                    Kind::Token,
-                    label(token),
-                    Verdict::Differs,
-                    format!("{reason}; its policies allow {}", rights.text()),
-                );
+            (Step::Keep(reason), _) => {
+                let detail = match present {
+                    Some(_) => format!("{reason}; its policies allow {}", rights.text()),
+                    None => "it was revoked here after an import, and stays revoked".to_owned(),
+                };
+                plan.add(Kind::Token, label(token), Verdict::Differs, detail);
                 return false;
             }
             (Step::Replace, Some(credential)) => {

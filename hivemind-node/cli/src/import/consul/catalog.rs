@@ -137,11 +137,17 @@ impl Node {
         }
     }
 
+    /// The checks that count for the instance with this id: its own, and those of the whole node.
+    pub(crate) fn checks_for(&self, id: &str) -> impl Iterator<Item = &Check> {
+        self.checks
+            .iter()
+            .filter(move |check| check.instance.is_empty() || check.instance == id)
+    }
+
     /// Whether an application reports the result of a check that counts for an instance.
     pub(crate) fn has_ttl_check(&self, instance: &Instance) -> bool {
-        self.checks.iter().any(|check| {
-            check.kind == "ttl" && (check.instance.is_empty() || check.instance == instance.id)
-        })
+        self.checks_for(&instance.id)
+            .any(|check| check.kind == "ttl")
     }
 
     pub(crate) fn has_agent(&self) -> bool {
@@ -150,11 +156,7 @@ impl Node {
 
     /// The worst status of the checks that count for an instance.
     pub(crate) fn status_of(&self, instance: &Instance) -> HealthStatus {
-        let checks = self
-            .checks
-            .iter()
-            .filter(|check| check.instance.is_empty() || check.instance == instance.id);
-        checks
+        self.checks_for(&instance.id)
             .map(Check::status)
             .max_by_key(|status| *status as u8)
             .unwrap_or(HealthStatus::Passing)

@@ -203,17 +203,13 @@ impl Consul {
         self.request(Method::GET, path, Bytes::new()).await
     }
 
-    pub(crate) async fn write(
+    /// Retries the request while a rate limit refuses it. Such a request has had no effect.
+    pub(crate) async fn request(
         &self,
         method: Method,
         path: &str,
-        body: Vec<u8>,
+        body: Bytes,
     ) -> Result<Answer, CliError> {
-        self.request(method, path, body.into()).await
-    }
-
-    /// Retries the request while a rate limit refuses it. Such a request has had no effect.
-    async fn request(&self, method: Method, path: &str, body: Bytes) -> Result<Answer, CliError> {
         let deadline = Instant::now() + TIMEOUT;
         let mut backoff = WHILE_LIMITED;
         loop {

@@ -134,11 +134,6 @@ fn from_base64<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D:
         .map_err(serde::de::Error::custom)
 }
 
-/// The default for the name of a node.
-pub(crate) fn machine_name() -> String {
-    hivemind_base::net::host_name()
-}
-
 /// One server of an agent, as its files describe it.
 struct Listener {
     name: &'static str,
@@ -176,7 +171,7 @@ impl Agent {
     fn from_files(files: &AgentFiles, datacenter: String) -> Result<Self, CliError> {
         let mut agent = Agent {
             datacenter,
-            node_name: machine_name(),
+            node_name: hivemind_base::net::host_name(),
             dns_domain: "consul".to_owned(),
             has_acls: true,
             ..Agent::default()

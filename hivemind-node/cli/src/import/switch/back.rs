@@ -275,20 +275,11 @@ async fn write(space: &KeySpace, change: &Change) -> Result<bool, CliError> {
         return write_in_transaction(space, change).await;
     }
     let path = format!("{}?cas={}", path_of(&change.name), change.consul_index);
-    let answer = match &change.content {
-        Some((flags, value)) => {
-            space
-                .consul
-                .write(Method::PUT, &format!("{path}&flags={flags}"), value.clone())
-                .await?
-        }
-        None => {
-            space
-                .consul
-                .write(Method::DELETE, &path, Vec::new())
-                .await?
-        }
+    let (method, target, body) = match &change.content {
+        Some((flags, value)) => (Method::PUT, format!("{path}&flags={flags}"), value.clone()),
+        None => (Method::DELETE, path.clone(), Vec::new()),
     };
+    let answer = space.consul.request(method, &target, body.into()).await?;
     space.consul.parse(&path, &answer)
 }
 
@@ -304,13 +295,10 @@ async fn write_in_transaction(space: &KeySpace, change: &Change) -> Result<bool,
         }
         None => json!({ "Verb": "delete-cas", "Key": name, "Index": consul_index }),
     };
+    let body = json!([{ "KV": step }]).to_string();
     let answer = space
         .consul
-        .write(
-            Method::PUT,
-            "txn",
-            json!([{ "KV": step }]).to_string().into_bytes(),
-        )
+        .request(Method::PUT, "txn", body.into())
         .await?;
     if answer.status == StatusCode::CONFLICT {
         return Ok(false);

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
-use hivemind_api::model::{KeyEntries, Stream, StreamBody, TransactionBody};
 use hivemind_api::text_table::table;
 use hivemind_api::{ConsulHost, ConsulHosts, ConsulSwitch, PortOwner};
 use hivemind_client::internal::routes;
@@ -153,10 +152,9 @@ pub(crate) async fn has_switched(client: &ApiClient, site: Option<&str>) -> Resu
 }
 
 async fn read_decision(client: &ApiClient) -> Result<(ConsulSwitch, u64), CliError> {
-    if !client.exists(&routes::stream(ConsulSwitch::TABLE)).await? {
-        return Ok(Default::default());
-    }
-    let entries = cluster::read_entries(client, ConsulSwitch::TABLE, "").await?;
+    let entries = cluster::find_entries(client, ConsulSwitch::TABLE, "")
+        .await?
+        .unwrap_or_default();
     let Some(entry) = entries.by_key.get(ConsulSwitch::KEY) else {
         return Ok(Default::default());
     };
@@ -349,12 +347,7 @@ impl<'a> Sites<'a> {
     pub(super) async fn save(&mut self) -> Result<(), CliError> {
         let table = ConsulSwitch::TABLE;
         if !self.client.exists(&routes::stream(table)).await? {
-            self.client
-                .write_once::<Stream>(routes::stream(table).put().json(&StreamBody {
-                    table: true,
-                    ..StreamBody::default()
-                }))
-                .await?;
+            cluster::create_table(&self.client, table).await?;
         }
         let json = serde_json::to_vec(&self.decision).expect("the keys of its map are texts");
         let steps = vec![cluster::set_step(
@@ -363,15 +356,7 @@ impl<'a> Sites<'a> {
             0,
             Some(self.revision),
         )];
-        let written = match self
-            .client
-            .write::<KeyEntries>(
-                routes::transactions(table)
-                    .post()
-                    .json(&TransactionBody { steps }),
-            )
-            .await
-        {
+        let written = match cluster::transact(&self.client, table, steps).await {
             Err(CliError::Refused(_)) if read_decision(&self.client).await?.1 != self.revision => {
                 return Err(CliError::refused(
                     "another command has begun to switch meanwhile; run one at a time; see `hivemind consul status`",
