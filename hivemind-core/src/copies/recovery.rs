@@ -438,6 +438,7 @@ fn continued_state_machine(
         let data = host
             .groups
             .state_machine(group, name.as_str())
+            .replica
             .decode_copy(&copy())
             .ok()?;
         data.continued_log(host.node, revision.0, host.keys).ok()

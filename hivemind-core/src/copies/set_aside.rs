@@ -142,6 +142,7 @@ impl SetAsideCopy {
             CopyLocation::Log { data, .. } => data,
             CopyLocation::Slot { data, .. } => &new_group(self.label.group, "")
                 .with_files(files)
+                .replica
                 .decode_copy(data)?,
         };
         let called = catch_panic(|| call(&**data)).map_err(|_| {
@@ -332,7 +333,7 @@ pub(crate) fn copy_of_backup(
     snapshot: &[u8],
 ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
     if !group.is_state_machine() {
-        return new_group(group, "").copy_of_snapshot(snapshot);
+        return new_group(group, "").replica.copy_of_snapshot(snapshot);
     }
     let copy = OpaqueCopy::of_backup(snapshot)?;
     Ok((end_of_backup(copy.time()), copy.into_frozen()))

@@ -6,7 +6,6 @@ use hivemind_membership::context::Context;
 use hivemind_membership::storage::RecoveredRaftLog;
 use hivemind_raft::{LogEnd, end_of_log};
 use hivemind_records::store::Files;
-use hivemind_types::error::SnapshotError;
 
 use super::group::Group;
 use super::replica::Replica;
@@ -22,7 +21,7 @@ pub(super) type ReplicaFactory = Box<dyn Fn(GroupId) -> Box<dyn Replica> + Send>
 pub struct InstalledGroup {
     pub(super) id: GroupId,
     pub(super) name: String,
-    pub(super) replica: Box<dyn Replica>,
+    pub(crate) replica: Box<dyn Replica>,
     /// Set for the state machine of an application.
     pub(super) program: Option<(RegionName, ReplicaFactory)>,
 }
@@ -81,33 +80,6 @@ impl InstalledGroup {
 
     pub(crate) fn id(&self) -> GroupId {
         self.id
-    }
-
-    /// The log with which `voter` continues the group alone from a backup, `steps` generations
-    /// later. Without a snapshot, the group starts with its initial data.
-    ///
-    /// # Errors
-    /// [`SnapshotError`]: the snapshot is damaged, or of another version.
-    pub(crate) fn restored_log(
-        &self,
-        voter: NodeId,
-        snapshot: Option<&[u8]>,
-        steps: u16,
-    ) -> Result<RecoveredRaftLog, SnapshotError> {
-        self.replica.restored_log(voter, snapshot, steps)
-    }
-
-    /// The data of a backup as a copy, and the end of a log that begins with it.
-    pub(crate) fn copy_of_snapshot(
-        &self,
-        snapshot: &[u8],
-    ) -> Result<(LogEnd, Box<dyn FrozenCopy>), SnapshotError> {
-        self.replica.copy_of_snapshot(snapshot)
-    }
-
-    /// Decodes what [`FrozenCopy::encode`] has written.
-    pub(crate) fn decode_copy(&self, bytes: &[u8]) -> Result<Box<dyn FrozenCopy>, SnapshotError> {
-        self.replica.decode_copy(bytes)
     }
 
     /// All that `node` has in a log whose replica has not started. `None` if the log has no data,

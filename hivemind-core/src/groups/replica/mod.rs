@@ -347,8 +347,9 @@ pub(crate) trait Replica: Send {
     /// Encodes the data for a backup. `None` without a copy of the data, or if that differs from
     /// those of the other voters.
     fn encoder(&self) -> Option<Box<dyn SnapshotEncoder + Send>>;
-    /// The log with which `voter` continues the group alone from a backup. Without a snapshot, the
-    /// group starts with its initial data.
+    /// The log with which `voter` continues the group alone from a backup, `steps` generations
+    /// later. Without a snapshot, the group starts with its initial data. Fails if the snapshot is
+    /// damaged, or of another version.
     fn restored_log(
         &self,
         voter: NodeId,

@@ -86,6 +86,7 @@ impl PrebuiltCluster {
     /// there.
     pub fn region_log() -> RecoveredRaftLog {
         global_group()
+            .replica
             .restored_log(NodeId::new(1, 1), None, 1)
             .expect("there is no snapshot to decode")
     }

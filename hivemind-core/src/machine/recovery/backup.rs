@@ -539,6 +539,7 @@ impl DecodedBackup {
             let id = group.id();
             let snapshot = self.snapshots.get(&id).map(|snapshot| &**snapshot);
             let log = group
+                .replica
                 .restored_log(node, snapshot, steps)
                 .map_err(|error| RestoreError::Snapshot { group: id, error })?;
             logs.insert(id, log);
