@@ -57,10 +57,7 @@ impl EphemeralHosts {
     }
 
     pub(crate) fn confirm_runs_ended(&mut self, through: u64) -> Decision {
-        self.vacated_names = std::mem::take(&mut self.vacated_names)
-            .into_iter()
-            .filter(|(_, departure)| *departure > through)
-            .collect();
+        super::retain(&mut self.vacated_names, |_, departure| *departure > through);
         Ok(None)
     }
 

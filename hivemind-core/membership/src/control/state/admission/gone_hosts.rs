@@ -65,10 +65,7 @@ impl GoneHosts {
     }
 
     pub(crate) fn retain_tokens(&mut self, exists: impl Fn(&PublicKey) -> bool) {
-        self.0 = std::mem::take(&mut self.0)
-            .into_iter()
-            .filter(|((_, token), _)| exists(token))
-            .collect();
+        super::retain(&mut self.0, |(_, token), _| exists(token));
     }
 }
 

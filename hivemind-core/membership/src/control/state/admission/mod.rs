@@ -87,9 +87,8 @@ impl AdmissionState {
     /// The state of a new cluster. Its first member may do everything.
     pub(super) fn new(policy: AdmissionPolicy, first: &MemberInfo) -> Self {
         let mut enrolled_keys = EnrolledKeys::default();
-        let name = first.name.clone();
         let info = EnrollmentInfo {
-            name,
+            name: first.name.clone(),
             permissions: NodePermissions::default(),
             token: None,
             first_joined: Some(first.joined),
@@ -161,10 +160,7 @@ impl AdmissionState {
     }
 
     pub(super) fn remove_expired_tokens(&mut self, now: Timestamp) {
-        self.tokens = std::mem::take(&mut self.tokens)
-            .into_iter()
-            .filter(|(_, token)| token.expires > now)
-            .collect();
+        retain(&mut self.tokens, |_, token| token.expires > now);
         // Each enrollment comes here, and most need no pass over the gone hosts.
         if self
             .ephemeral
@@ -175,16 +171,9 @@ impl AdmissionState {
             self.gone_hosts
                 .retain_tokens(|id| self.tokens.contains_key(id));
         }
-        let ephemeral = std::mem::take(&mut self.ephemeral.tokens);
-        self.ephemeral.tokens = ephemeral
-            .into_iter()
-            .filter(|(id, _)| self.tokens.contains_key(id))
-            .collect();
-        let sites = std::mem::take(&mut self.fixed_sites.tokens);
-        self.fixed_sites.tokens = sites
-            .into_iter()
-            .filter(|(id, _)| self.tokens.contains_key(id))
-            .collect();
+        let exists = |id: &PublicKey| self.tokens.contains_key(id);
+        retain(&mut self.ephemeral.tokens, |id, _| exists(id));
+        retain(&mut self.fixed_sites.tokens, |id, _| exists(id));
     }
 
     pub(super) fn create_token(&mut self, new: NewToken<'_>, now: Timestamp) -> Decision {
@@ -691,4 +680,9 @@ fn is_enrolled(known: &EnrollmentInfo, request: &Enrollment) -> bool {
     (&known.name, known.token) == (&request.name, Some(request.token))
         && known.permissions == requested_permissions(&known.permissions, request)
         && check_permissions(&known.permissions, &request.roles, request.voter).is_ok()
+}
+
+fn retain<K: Ord + Clone, V: Clone>(map: &mut OrdMap<K, V>, keeps: impl Fn(&K, &V) -> bool) {
+    let entries = std::mem::take(map).into_iter();
+    *map = entries.filter(|(key, value)| keeps(key, value)).collect();
 }
