@@ -127,12 +127,7 @@ impl Configs {
             let period = ctx.settings.configs.compare_interval;
             self.anti_entropy.next_periodic =
                 ctx.now.time + period / 2 + ctx.rng.duration_below(period);
-            let others: Vec<NodeId> = self
-                .subscribers
-                .peers(ctx.node)
-                .into_iter()
-                .filter(|&peer| !self.is_unavailable(peer, cluster))
-                .collect();
+            let others = self.available_peers(ctx.node, cluster);
             self.anti_entropy.queued.extend(ctx.rng.sample(&others, 1));
             self.fetch_missing_configs(cluster, ctx);
         }

@@ -280,6 +280,12 @@ impl Configs {
     pub(super) fn is_unavailable(&self, node: NodeId, cluster: &ClusterContext<'_>) -> bool {
         !cluster.reachable(node) || self.responses.is_unresponsive(node)
     }
+
+    pub(super) fn available_peers(&self, own: NodeId, cluster: &ClusterContext<'_>) -> Vec<NodeId> {
+        let mut peers = self.subscribers.peers(own);
+        peers.retain(|&peer| !self.is_unavailable(peer, cluster));
+        peers
+    }
 }
 
 #[cfg(test)]

@@ -327,12 +327,7 @@ impl Configs {
         self.initial_sync = InitialSync::Complete;
         self.outputs
             .push_back(Output::InitialSync { complete: true });
-        let peers: Vec<NodeId> = self
-            .subscribers
-            .peers(ctx.node)
-            .into_iter()
-            .filter(|&peer| !self.is_unavailable(peer, cluster))
-            .collect();
+        let peers = self.available_peers(ctx.node, cluster);
         if let Some(with) = ctx.rng.sample(&peers, 1).pop()
             && !self.anti_entropy.is_comparing()
         {
