@@ -8,6 +8,7 @@ use hivemind_membership::events::EventLog;
 use hivemind_membership::storage::Identity;
 use imbl::OrdMap;
 
+use crate::cluster_state::ClusterState;
 use crate::ids::{NodeId, NodeName, PublicKey};
 use crate::wire::access::{EnrolledKey, TokenInfo};
 use crate::wire::command::VoterOverride;
@@ -106,13 +107,9 @@ impl Queries<'_> {
     /// The addresses of the voters, as far as this node knows, without the member with this key.
     pub fn voters_other_than(&self, key: &PublicKey) -> Vec<SocketAddr> {
         let state = self.event_log.map(|log| log.cluster_state());
-        let voters = state
-            .iter()
-            .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
-        voters
-            .filter(|voter| voter.key != *key)
-            .filter_map(|voter| voter.addresses.first().copied())
-            .collect()
+        let voters = state.into_iter().flat_map(voter_addresses);
+        let others = voters.filter(|(voter, _)| voter != key);
+        others.map(|(_, address)| address).collect()
     }
 
     /// The address of the voter that began the generation which this node follows. The view may not
@@ -138,4 +135,12 @@ impl Queries<'_> {
             recent
         }
     }
+}
+
+/// The key and the first address of each voter.
+pub(crate) fn voter_addresses(
+    state: &ClusterState,
+) -> impl Iterator<Item = (PublicKey, SocketAddr)> {
+    let voters = state.voters().filter_map(|voter| state.member(voter));
+    voters.filter_map(|voter| Some((voter.key, *voter.addresses.first()?)))
 }

@@ -37,6 +37,7 @@ use crate::groups::{
 use crate::ids::{BootNonce, Epoch, GroupId, PublicKey, Seq};
 use crate::keys::Keys;
 use crate::machine::Machine;
+use crate::machine::interface::queries::voter_addresses;
 use crate::time::Timestamp;
 use crate::wire::certificate_authority::{CertificateBytes, NextCa};
 use crate::wire::codec;
@@ -428,10 +429,7 @@ impl DecodedBackup {
             .max(position.epoch.generation)
             .checked_add(1)?;
         let epoch = Epoch::of_recovery(generation, number, &voter);
-        let voters = state.voters().filter_map(|voter| state.member(voter));
-        let lost_voters = voters
-            .filter_map(|member| Some((member.key, *member.addresses.first()?)))
-            .collect();
+        let lost_voters = voter_addresses(state).collect();
         let times = self
             .snapshots
             .iter()

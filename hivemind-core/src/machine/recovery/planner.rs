@@ -13,6 +13,7 @@ use imbl::OrdSet;
 use crate::cluster_state::ClusterState;
 use crate::groups::Groups;
 use crate::ids::{Epoch, GroupId, NodeId};
+use crate::machine::interface::queries::voter_addresses;
 use crate::machine::{Machine, RecoveryError};
 use crate::regions::GLOBAL;
 use crate::wire::recovery::{Recovery, SignedRecovery};
@@ -90,13 +91,8 @@ impl RecoveryPlanner<'_> {
             .collect();
         let voter = self.ctx.keys.public();
         let addresses = self.addresses.to_vec();
-        let voters = state
-            .iter()
-            .flat_map(|state| state.voters().filter_map(|voter| state.member(voter)));
-        let others = voters.filter(|member| member.key != voter);
-        let lost_voters = others
-            .filter_map(|member| Some((member.key, *member.addresses.first()?)))
-            .collect();
+        let voters = state.into_iter().flat_map(voter_addresses);
+        let lost_voters = voters.filter(|(key, _)| *key != voter).collect();
         Ok(Recovery {
             cluster,
             epoch,
