@@ -83,21 +83,18 @@ impl Executor {
         settings: Settings,
         seed: u64,
     ) -> Self {
-        let taken = BoundedMap::default();
-        let active = SmallMap::new();
-        let outputs = VecDeque::new();
         Executor {
             host,
             keys,
             settings,
             rng: Rng::new(seed),
             journal,
-            taken,
-            active,
+            taken: BoundedMap::default(),
+            active: SmallMap::new(),
             saved: 0,
             saving: 0,
             needed: 0,
-            outputs,
+            outputs: VecDeque::new(),
         }
     }
 

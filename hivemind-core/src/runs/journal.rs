@@ -99,15 +99,12 @@ impl Journal {
                 let latest = self.forgotten.entry(oldest.signer).or_default();
                 *latest = (latest.0.max(oldest.created), latest.1.max(oldest.expires));
             }
-            let nonce = request.nonce;
-            let created = request.created;
-            let expires = request.expires();
             self.entries.push_back(Entry {
                 id,
-                nonce,
+                nonce: request.nonce,
                 signer: *signer,
-                created,
-                expires,
+                created: request.created,
+                expires: request.expires(),
                 starts: 0,
                 result: None,
             });

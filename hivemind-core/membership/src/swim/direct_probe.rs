@@ -50,7 +50,7 @@ pub(super) struct DirectProbe {
     /// The number of announcements since the member began to respond.
     announcements: u32,
     /// The round of the timer that counts.
-    timer_round: u64,
+    pub(super) timer_round: u64,
 }
 
 impl DirectProbe {
@@ -76,11 +76,6 @@ impl DirectProbe {
         self.state == ProbeState::Failed || self.unanswered > settings.confirm_pings / 3
     }
 
-    /// The round of the timer that counts. Pings carry it as their token.
-    pub(super) fn timer_round(&self) -> u64 {
-        self.timer_round
-    }
-
     /// The member responded to a ping, but SWIM still considers it down.
     pub(super) fn response_received(&mut self) {
         self.unanswered = 0;
@@ -104,10 +99,6 @@ impl DirectProbe {
         self.unanswered = self
             .unanswered
             .saturating_add(settings.confirm_pings.div_ceil(2));
-    }
-
-    pub(super) fn set_timer_round(&mut self, timer_round: u64) {
-        self.timer_round = timer_round;
     }
 
     /// Returns the next action, and the time until the one after it. With `is_excused`, a missing

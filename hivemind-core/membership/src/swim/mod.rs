@@ -566,7 +566,7 @@ impl Membership {
         if failed {
             // The pending timer has the longer interval of a failed probe.
             self.probe_timer_round += 1;
-            probe.set_timer_round(self.probe_timer_round);
+            probe.timer_round = self.probe_timer_round;
             ctx.set_timer(
                 ctx.settings.membership.confirm_interval,
                 Timer::DirectProbe {
@@ -715,7 +715,7 @@ impl Membership {
         let Some(probe) = self
             .probes
             .get_mut(&suspect)
-            .filter(|probe| probe.timer_round() == round)
+            .filter(|probe| probe.timer_round == round)
         else {
             return;
         };

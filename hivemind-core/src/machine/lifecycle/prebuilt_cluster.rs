@@ -114,9 +114,6 @@ impl PrebuiltCluster {
             .into_iter()
             .collect();
         let raft_groups = raft_logs.keys().copied().collect();
-        let cluster = self.cluster_state.cluster();
-        let epoch = self.cluster_state.epoch();
-        let recovery_key = self.cluster_state.recovery_key();
         let mut cache = vec![
             (CLUSTER_STATE_KEY, cluster_state),
             (CHECKPOINT_KEY, self.checkpoint.clone()),
@@ -124,14 +121,14 @@ impl PrebuiltCluster {
         cache.extend_from_slice(configs);
         Some(RecoveredState {
             identity: Some(Identity {
-                cluster,
-                epoch,
+                cluster: self.cluster_state.cluster(),
+                epoch: self.cluster_state.epoch(),
                 node,
                 name,
                 raft_groups,
                 boot: BootNonce::new(1, 0),
                 reserved_seq,
-                recovery_key,
+                recovery_key: self.cluster_state.recovery_key(),
                 recovery_notice: None,
                 recovered_by: None,
             }),
