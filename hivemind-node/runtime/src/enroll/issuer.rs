@@ -13,7 +13,6 @@ use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_pki::{CertificateAuthority, certificate_key, verify_certificate_request};
 use hivemind_transport::{peer_certificate, peer_public_key};
 use quinn::Connection;
-use rustls::pki_types::CertificateDer;
 
 use super::ca_key_store::CaKeyStore;
 use super::certificate_addresses::certificate_addresses;
@@ -61,7 +60,24 @@ impl Issuer<'_> {
         if Some(signed.enrollment.channel) != channel_binding(connection) {
             return EnrollmentResponse::Refused(Refusal::BadProof);
         }
-        self.enroll(&ca, signed, request).await
+        let enrollment = &signed.enrollment;
+        let (key, request_key) = match verify_certificate_request(request) {
+            Ok(verified) => verified,
+            Err(error) => return invalid_request(error),
+        };
+        // Check the signatures before the request reaches the Raft group.
+        if key != enrollment.key || !signed.has_valid_signatures(self.keys) {
+            return EnrollmentResponse::Refused(Refusal::BadProof);
+        }
+        let name = enrollment.name.clone();
+        match self.handle.propose(ControlOperation::Enroll(signed)).await {
+            // The node advertises its addresses when it joins. Its next certificate contains them.
+            Outcome::Committed { .. } => self.issue(&ca, &request_key, &name, &[]),
+            // This node just lost its vote, or there is no leader.
+            Outcome::Refused(Refusal::Degraded | Refusal::Busy | Refusal::NotAVoter)
+            | Outcome::OutcomeUnknown => EnrollmentResponse::RetryLater,
+            Outcome::Refused(refusal) => EnrollmentResponse::Refused(refusal),
+        }
     }
 
     pub(crate) async fn handle_renew(
@@ -70,10 +86,24 @@ impl Issuer<'_> {
         view: &View,
         connection: &Connection,
     ) -> EnrollmentResponse {
-        match self.issuing_ca(view) {
-            Some(ca) => self.renew(&ca, request, peer_certificate(connection)).await,
-            None => redirect_to_voters(view),
-        }
+        let Some(ca) = self.issuing_ca(view) else {
+            return redirect_to_voters(view);
+        };
+        let (key, request_key) = match verify_certificate_request(request) {
+            Ok(verified) => verified,
+            Err(error) => return invalid_request(error),
+        };
+        let Some(name) = self.handle.admitted_name(key).await else {
+            return EnrollmentResponse::Refused(Refusal::NotEnrolled);
+        };
+        let current_certificate = peer_certificate(connection)
+            .filter(|certificate| certificate_key(certificate) == Some(key));
+        let addresses = self
+            .handle
+            .view()
+            .map(|view| certificate_addresses(&view, &key, current_certificate.as_ref()))
+            .unwrap_or_default();
+        self.issue(&ca, &request_key, &name, &addresses)
     }
 
     /// Returns the CA that this voter issues certificates with. Returns `None` if this node is not
@@ -93,65 +123,6 @@ impl Issuer<'_> {
         let validity = self.handle.certificate();
         (is_current && is_trusted && !is_clock_behind(validity) && !is_clock_ahead(validity))
             .then_some(ca)
-    }
-
-    async fn enroll(
-        &self,
-        ca: &CertificateAuthority,
-        signed: Box<SignedEnrollment>,
-        request: &[u8],
-    ) -> EnrollmentResponse {
-        let enrollment = &signed.enrollment;
-        let (key, request_key) = match verify_certificate_request(request) {
-            Ok(verified) => verified,
-            Err(error) => {
-                return EnrollmentResponse::Refused(Refusal::Invalid {
-                    reason: error.to_string(),
-                });
-            }
-        };
-        // Check the signatures before the request reaches the Raft group.
-        if key != enrollment.key || !signed.has_valid_signatures(self.keys) {
-            return EnrollmentResponse::Refused(Refusal::BadProof);
-        }
-        let name = enrollment.name.clone();
-        match self.handle.propose(ControlOperation::Enroll(signed)).await {
-            // The node advertises its addresses when it joins. Its next certificate contains them.
-            Outcome::Committed { .. } => self.issue(ca, &request_key, &name, &[]),
-            // This node just lost its vote, or there is no leader.
-            Outcome::Refused(Refusal::Degraded | Refusal::Busy | Refusal::NotAVoter)
-            | Outcome::OutcomeUnknown => EnrollmentResponse::RetryLater,
-            Outcome::Refused(refusal) => EnrollmentResponse::Refused(refusal),
-        }
-    }
-
-    async fn renew(
-        &self,
-        ca: &CertificateAuthority,
-        request: &[u8],
-        client_certificate: Option<CertificateDer<'static>>,
-    ) -> EnrollmentResponse {
-        let (key, request_key) = match verify_certificate_request(request) {
-            Ok(verified) => verified,
-            Err(error) => {
-                return EnrollmentResponse::Refused(Refusal::Invalid {
-                    reason: error.to_string(),
-                });
-            }
-        };
-        match self.handle.admitted_name(key).await {
-            Some(name) => {
-                let current_certificate = client_certificate
-                    .filter(|client_certificate| certificate_key(client_certificate) == Some(key));
-                let addresses = self
-                    .handle
-                    .view()
-                    .map(|view| certificate_addresses(&view, &key, current_certificate.as_ref()))
-                    .unwrap_or_default();
-                self.issue(ca, &request_key, &name, &addresses)
-            }
-            None => EnrollmentResponse::Refused(Refusal::NotEnrolled),
-        }
     }
 
     fn issue(
@@ -179,6 +150,12 @@ impl Issuer<'_> {
             }
         }
     }
+}
+
+fn invalid_request(error: impl std::fmt::Display) -> EnrollmentResponse {
+    EnrollmentResponse::Refused(Refusal::Invalid {
+        reason: error.to_string(),
+    })
 }
 
 fn voter_keys(view: &View) -> Vec<PublicKey> {

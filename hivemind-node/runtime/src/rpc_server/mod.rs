@@ -10,7 +10,6 @@ use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::{GroupId, PublicKey};
 use hivemind_core::keys::Keys as _;
 use hivemind_core::machine::{HostCopies, MachineInput};
-use hivemind_core::view::View;
 use hivemind_core::wire::region::RegionName;
 use hivemind_pki::node_keys::Ed25519Keys;
 use hivemind_transport::{extended_timeout, peer_public_key, round_trip};
@@ -182,6 +181,8 @@ impl RpcServer {
         let Some(view) = self.handle.view() else {
             return EnrollmentResponse::RetryLater;
         };
+        let member =
+            peer_public_key(connection).and_then(|key| view.cluster_state.member_by_key(&key));
         let issuer = Issuer {
             handle: &self.handle,
             ca_keys: &self.ca_keys,
@@ -205,16 +206,11 @@ impl RpcServer {
                 None => EnrollmentResponse::RetryLater,
             },
             EnrollmentRequest::OwnAddresses => {
-                let member = peer_public_key(connection)
-                    .and_then(|key| view.cluster_state.member_by_key(&key));
-                EnrollmentResponse::OwnAddresses(
-                    member
-                        .map(|member| member.addresses.clone())
-                        .unwrap_or_default(),
-                )
+                let addresses = member.map(|member| member.addresses.clone());
+                EnrollmentResponse::OwnAddresses(addresses.unwrap_or_default())
             }
             EnrollmentRequest::DetailedCopies { known } => {
-                let Some(own) = self.own_copies(&known, &view, connection).await else {
+                let Some(own) = self.own_copies(&known, member.is_some()).await else {
                     return EnrollmentResponse::RetryLater;
                 };
                 let details = own.copies.iter().map(CopyDetails::of).collect();
@@ -229,10 +225,8 @@ impl RpcServer {
             request @ (EnrollmentRequest::RouteUses(_)
             | EnrollmentRequest::RouteGuards(_)
             | EnrollmentRequest::ReleaseGuard(_)) => {
-                let client = peer_public_key(connection)
-                    .and_then(|key| view.cluster_state.member_by_key(&key));
-                if let Some(client) = client {
-                    route_uses::receive(&self.handle, &view, client, request).await;
+                if let Some(member) = member {
+                    route_uses::receive(&self.handle, &view, member, request).await;
                 }
                 // The client learns the result from this host's config or from its proxy.
                 EnrollmentResponse::RetryLater
@@ -253,21 +247,14 @@ impl RpcServer {
 
     /// A client that is not a member learns only the names in `known`. `None` if the node has
     /// stopped.
-    async fn own_copies(
-        &self,
-        known: &[RegionName],
-        view: &View,
-        connection: &Connection,
-    ) -> Option<HostCopies> {
+    async fn own_copies(&self, known: &[RegionName], is_member: bool) -> Option<HostCopies> {
         let mut own = self
             .handle
             .query(|machine| machine.region_copies())
             .await
             .ok()?;
         own.copies.truncate(MAX_COPIES);
-        if peer_public_key(connection)
-            .is_none_or(|key| view.cluster_state.member_by_key(&key).is_none())
-        {
+        if !is_member {
             for copy in &mut own.copies {
                 copy.region.take_if(|name| !known.contains(name));
             }
