@@ -106,6 +106,18 @@ pub(super) struct PreparedIdentity {
     pub(super) is_ephemeral: bool,
 }
 
+impl PreparedIdentity {
+    /// For a node that has its certificate without a join token.
+    fn not_enrolled(identity: NodeIdentity, ca_keys: Option<Arc<CaKeyStore>>) -> Self {
+        PreparedIdentity {
+            identity,
+            ca_keys,
+            first_voters: FirstVoters::default(),
+            is_ephemeral: false,
+        }
+    }
+}
+
 /// What a node asks for with its join token.
 pub(super) struct Applicant<'a> {
     pub(super) name: &'a NodeName,
@@ -127,23 +139,13 @@ pub(super) async fn prepare_identity(
     let keys = Arc::new(Ed25519Keys::from_pkcs8(key.as_pkcs8())?);
     match source {
         IdentitySource::Identity(identity) if identity.public() == keys.public() => {
-            Ok(PreparedIdentity {
-                identity,
-                ca_keys: None,
-                first_voters: FirstVoters::default(),
-                is_ephemeral: false,
-            })
+            Ok(PreparedIdentity::not_enrolled(identity, None))
         }
         IdentitySource::Identity(_) => Err(NodeStartError::OtherKey(name.clone())),
         IdentitySource::CertificateAuthority(authority) => {
             let identity = authority.issue(keys, name)?;
             let ca_keys = Some(Arc::new(CaKeyStore::external(authority)));
-            Ok(PreparedIdentity {
-                identity,
-                ca_keys,
-                first_voters: FirstVoters::default(),
-                is_ephemeral: false,
-            })
+            Ok(PreparedIdentity::not_enrolled(identity, ca_keys))
         }
         IdentitySource::DataFolder(first) => {
             load_or_obtain_certificate(first, keys, applicant).await
@@ -170,12 +172,7 @@ async fn load_or_obtain_certificate(
                 Promise::remove(folder)?;
                 enroll::save_certificate(folder, &identity)?;
             }
-            return Ok(PreparedIdentity {
-                identity,
-                ca_keys: Some(ca_keys),
-                first_voters: FirstVoters::default(),
-                is_ephemeral: false,
-            });
+            return Ok(PreparedIdentity::not_enrolled(identity, Some(ca_keys)));
         }
         FirstCertificate::Token(token) => token,
         FirstCertificate::TokenFile(path) => JoinToken::read(&path)?,

@@ -121,18 +121,12 @@ impl NodeHandle {
         forget_after: Duration,
     ) -> Result<JoinToken, SecretCreationError> {
         let token = self.generate_token()?.into_ephemeral();
-        let JoinTokenRequest {
-            label,
-            permissions,
-            ttl,
-            uses,
-        } = request;
         self.propose_creation(ControlOperation::CreateEphemeralToken {
             id: token.id(),
-            label,
-            permissions,
-            ttl,
-            uses,
+            label: request.label,
+            permissions: request.permissions,
+            ttl: request.ttl,
+            uses: request.uses,
             forget_after,
         })
         .await?;
@@ -179,18 +173,12 @@ impl NodeHandle {
         request: JoinTokenRequest,
     ) -> Result<JoinToken, SecretCreationError> {
         let token = self.generate_token()?;
-        let JoinTokenRequest {
-            label,
-            permissions,
-            ttl,
-            uses,
-        } = request;
         self.propose_creation(ControlOperation::CreateToken {
             id: token.id(),
-            label,
-            permissions,
-            ttl,
-            uses,
+            label: request.label,
+            permissions: request.permissions,
+            ttl: request.ttl,
+            uses: request.uses,
         })
         .await
         .map(|()| token)
@@ -205,11 +193,10 @@ impl NodeHandle {
         let (Some(view), Some(authority)) = (self.view(), authority) else {
             return Err(SecretCreationError::NotAMember);
         };
-        let own = view
-            .cluster_state
-            .is_voter(view.node)
-            .then(|| view.cluster_state.member(view.node))
-            .flatten();
+        let state = &view.cluster_state;
+        let own = state
+            .member(view.node)
+            .filter(|own| state.is_voter(own.node));
         let own = own.and_then(|own| own.addresses.first().copied());
         let addresses: Vec<_> = own
             .into_iter()
@@ -248,31 +235,22 @@ impl NodeHandle {
     ) -> Result<NewCredential, SecretCreationError> {
         let created = NewCredential::generate(adopted);
         let id = created.id;
-        let Some(ttl) = ttl else {
-            let credential = Credential {
-                label,
-                hash: created.hash(),
-                right,
-                grants,
-            };
-            return self
-                .propose_creation(ControlOperation::CreateCredential { id, credential })
-                .await
-                .map(|()| created);
+        let credential_with = |grants| Credential {
+            label: label.clone(),
+            hash: created.hash(),
+            right,
+            grants,
         };
-        let issue = |grants| {
-            let credential = Credential {
-                label: label.clone(),
-                hash: created.hash(),
-                right,
-                grants,
-            };
-            ControlOperation::IssueCredential {
-                id,
-                credential,
-                ttl: Some(ttl),
-                is_for_monitoring: false,
-            }
+        if ttl.is_none() {
+            let credential = credential_with(grants);
+            let create = ControlOperation::CreateCredential { id, credential };
+            return self.propose_creation(create).await.map(|()| created);
+        }
+        let issue = |grants| ControlOperation::IssueCredential {
+            id,
+            credential: credential_with(grants),
+            ttl,
+            is_for_monitoring: false,
         };
         let whole = issue(grants.clone());
         if hivemind_types::check_encoding(&whole).is_ok() {
