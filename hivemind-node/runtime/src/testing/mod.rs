@@ -29,6 +29,7 @@ mod options;
 mod test_node;
 
 use std::collections::BTreeMap;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -43,7 +44,7 @@ use tokio::task::JoinSet;
 
 use options::DEFAULT_TIMEOUT;
 pub use options::{MAX_NODES, TestClusterOptions};
-use test_node::{NodeFactory, TestNode};
+use test_node::{TestNode, unique_loopback_address};
 
 use crate::NodeHandle;
 use crate::enroll::{JoinToken, JoinTokenRequest};
@@ -98,10 +99,11 @@ pub enum TestClusterError {
 pub struct TestCluster {
     // Dropped before the data directory.
     nodes: BTreeMap<NodeName, TestNode>,
-    factory: NodeFactory,
+    /// All nodes listen here.
+    address: IpAddr,
     options: TestClusterOptions,
     changed: watch::Sender<()>,
-    _folder: TempDir,
+    folder: TempDir,
 }
 
 impl TestCluster {
@@ -120,12 +122,11 @@ impl TestCluster {
             return Err(TestClusterError::Size(count));
         }
         let mut cluster = options.without_nodes()?;
-        let name = |number| {
-            NodeName::new(&format!("node{number}")).expect("`node` and a number is a valid name")
-        };
-        cluster.add(name(1)).await?;
-        for number in 2..=count {
-            cluster.add(name(number)).await?;
+        for number in 1..=count {
+            let name = NodeName::new(&format!("node{number}"));
+            cluster
+                .add(name.expect("`node` and a number is a valid name"))
+                .await?;
         }
         let members = usize::from(count);
         let voters = odd_voters(usize::from(cluster.options.voters.min(count)));
@@ -152,11 +153,7 @@ impl TestCluster {
             )
             .await?;
         let replicated = tokio::time::timeout(bound, cluster.wait_for_replicas(voters)).await;
-        replicated.map_err(|_| TestClusterError::Timeout {
-            what: "all voters have the regions".to_owned(),
-            bound,
-            nodes: cluster.describe(),
-        })?;
+        replicated.map_err(|_| cluster.timed_out("all voters have the regions", bound))?;
         Ok(cluster)
     }
 
@@ -164,17 +161,12 @@ impl TestCluster {
         let folder = tempfile::Builder::new()
             .prefix("hivemind-test-")
             .tempdir()?;
-        let factory = NodeFactory::new(
-            folder.path(),
-            options.settings.clone(),
-            options.configure.clone(),
-        );
         Ok(TestCluster {
             nodes: BTreeMap::new(),
-            factory,
+            address: unique_loopback_address(),
             options,
             changed: watch::Sender::new(()),
-            _folder: folder,
+            folder,
         })
     }
 
@@ -185,8 +177,14 @@ impl TestCluster {
     /// [`TestClusterError::Start`], also if a running node has this name, or if its token does not
     /// admit it. [`TestClusterError::Timeout`] if there is no quorum to create that token.
     pub async fn add(&mut self, name: NodeName) -> Result<(), TestClusterError> {
-        let mut node = self.new_node(name, self.nodes.len() < usize::from(self.options.voters));
-        let mut builder = self.factory.builder(&node, self.nodes.is_empty());
+        let mut node = TestNode {
+            folder: self.folder.path().join(name.as_str()),
+            name,
+            listen: SocketAddr::new(self.address, 0),
+            voter: self.nodes.len() < usize::from(self.options.voters),
+            running: None,
+        };
+        let mut builder = self.builder_of(&node);
         if !self.nodes.is_empty()
             && let Some(needed) = builder.needed_token()
         {
@@ -196,7 +194,6 @@ impl TestCluster {
         }
         node.run(builder, &self.changed).await?;
         self.nodes.insert(node.name.clone(), node);
-        self.set_seeds();
         Ok(())
     }
 
@@ -222,17 +219,24 @@ impl TestCluster {
         };
         let bound = self.options.patience.max(DEFAULT_TIMEOUT);
         let created = tokio::time::timeout(bound, attempts).await;
-        created.map_err(|_| TestClusterError::Timeout {
-            what: format!("a voter has created a join token{last_error}"),
-            bound,
-            nodes: self.describe(),
-        })
+        let what = format!("a voter has created a join token{last_error}");
+        created.map_err(|_| self.timed_out(&what, bound))
     }
 
-    fn new_node(&self, name: NodeName, voter: bool) -> TestNode {
-        let mut node = self.factory.node(name, voter);
-        node.seeds = self.nodes.values().map(|other| other.listen).collect();
-        node
+    /// The first node creates the cluster. Each has the addresses of all others as seeds, so that it
+    /// can restart while any other one runs.
+    fn builder_of(&self, node: &TestNode) -> NodeBuilder {
+        let builder = if self.nodes.is_empty() {
+            Node::create(node.name.as_str(), &node.folder)
+        } else {
+            Node::join(node.name.as_str(), &node.folder).voter(node.voter)
+        };
+        let addresses = self.nodes.values().map(|other| other.listen);
+        let builder = builder
+            .listen(node.listen)
+            .seeds(addresses.filter(|address| *address != node.listen))
+            .settings(self.options.settings.clone());
+        (self.options.configure)(&node.name, builder)
     }
 
     /// The builder with which [`restart`](Self::restart) starts a node. With a copy of the
@@ -241,45 +245,24 @@ impl TestCluster {
     /// # Errors
     /// [`TestClusterError::NoSuchNode`].
     pub fn builder(&self, name: &str) -> Result<NodeBuilder, TestClusterError> {
-        Ok(self.factory.builder(self.find(name)?, false))
+        Ok(self.builder_of(self.find(name)?))
     }
 
     /// Waits until each region has this many voters. They follow those of the cluster.
     async fn wait_for_replicas(&self, voters: usize) {
-        for handle in self
-            .nodes
-            .values()
-            .filter_map(|node| Some(node.running.as_ref()?.handle()))
-        {
+        for node in self.nodes.values().filter_map(|node| node.running.as_ref()) {
             let has_replicas = move |machine: &Machine| {
                 machine
                     .groups()
                     .all(|group| group.applied.is_none() || group.voters.len() == voters)
             };
-            while handle
+            while node
                 .query(has_replicas)
                 .await
                 .is_ok_and(|has_replicas| !has_replicas)
             {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
-        }
-    }
-
-    /// Gives each node the addresses of all others as seeds, so that it can restart while any other
-    /// one runs.
-    fn set_seeds(&mut self) {
-        let listening: Vec<_> = self
-            .nodes
-            .values()
-            .map(|node| (node.name.clone(), node.listen))
-            .collect();
-        for node in self.nodes.values_mut() {
-            node.seeds = listening
-                .iter()
-                .filter(|(name, _)| *name != node.name)
-                .map(|(_, listen)| *listen)
-                .collect();
         }
     }
 
@@ -312,17 +295,14 @@ impl TestCluster {
         for node in self.nodes.values().filter_map(|node| node.running.as_ref()) {
             let region = region.to_owned();
             let leader = node
-                .handle()
                 .query(move |machine| machine.groups().find(|group| group.name == region)?.leader);
             let Ok(Some(leader)) = leader.await else {
                 continue;
             };
-            if let Some(member) = node
-                .handle()
-                .view()
-                .and_then(|view| view.member(leader).map(|member| member.name.to_string()))
+            if let Some(view) = node.view()
+                && let Some(member) = view.member(leader)
             {
-                return Some(member);
+                return Some(member.name.to_string());
             }
         }
         None
@@ -359,11 +339,15 @@ impl TestCluster {
             }
         };
         let waited = tokio::time::timeout(bound, waiting).await;
-        waited.map_err(|_| TestClusterError::Timeout {
+        waited.map_err(|_| self.timed_out(what, bound))
+    }
+
+    fn timed_out(&self, what: &str, bound: Duration) -> TestClusterError {
+        TestClusterError::Timeout {
             what: what.to_owned(),
             bound,
             nodes: self.describe(),
-        })
+        }
     }
 
     /// Kills a node as a crash would: it sends nothing more, and data that is not on disk is lost.
