@@ -169,22 +169,6 @@ pub(crate) struct RolloutReply {
     pub(crate) state: Result<ServiceState, String>,
 }
 
-impl RolloutReply {
-    /// Takes the details out of the state, which does not encode them.
-    pub(crate) fn take_details(&mut self) -> Details {
-        let details = self.state.as_mut().map(|state| &mut state.details);
-        details.map(std::mem::take).unwrap_or_default()
-    }
-
-    /// Undoes [`take_details`](Self::take_details).
-    pub(crate) fn with_details(mut self, details: Details) -> Self {
-        if let Ok(state) = &mut self.state {
-            state.details = details;
-        }
-        self
-    }
-}
-
 impl RolloutRequest {
     pub(crate) fn reply(&self, state: Result<ServiceState, String>) -> RolloutReply {
         RolloutReply {

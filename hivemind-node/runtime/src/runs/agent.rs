@@ -143,11 +143,14 @@ impl Executors {
     }
 
     fn send_reply(&mut self, mut reply: RolloutReply) {
-        let state = reply.state.as_mut().ok();
-        if let Some(observation) = state.and_then(|state| state.observation.take()) {
+        let Ok(state) = &mut reply.state else {
+            return self.send(ToExecutor::Turn(reply, Box::default()));
+        };
+        if let Some(observation) = state.observation.take() {
             return self.send(ToExecutor::Observed(reply, Box::new(observation)));
         }
-        let details = Box::new(reply.take_details());
+        // The state does not encode its details, so they travel beside it.
+        let details = Box::new(std::mem::take(&mut state.details));
         self.send(ToExecutor::Turn(reply, details));
     }
 

@@ -223,32 +223,23 @@ impl ExecutorTask {
                 let store = self.store();
                 let OutputRequest { nonce, offset, .. } = request;
                 self.jobs.spawn_blocking(move || {
-                    let chunk = store.and_then(|store| {
-                        store
-                            .read(nonce, offset)
-                            .inspect_err(
-                                |error| tracing::debug!(%error, "cannot read the output of a run"),
-                            )
-                            .ok()
-                    });
+                    let chunk = store.and_then(|store| readable(store.read(nonce, offset)));
                     Job::Read(FromExecutor::Output(request, chunk.or(empty)))
                 });
             }
             ToExecutor::ReadOutputEnd(nonce) => {
                 let store = self.store();
                 self.jobs.spawn_blocking(move || {
-                    let chunk = store.and_then(|store| {
-                        store
-                            .read_end(nonce)
-                            .inspect_err(
-                                |error| tracing::debug!(%error, "cannot read the output of a run"),
-                            )
-                            .ok()
-                    });
+                    let chunk = store.and_then(|store| readable(store.read_end(nonce)));
                     Job::Read(FromExecutor::OutputEnd(nonce, chunk))
                 });
             }
-            ToExecutor::Turn(reply, details) => self.pass_to_turn(reply.with_details(*details)),
+            ToExecutor::Turn(mut reply, details) => {
+                if let Ok(state) = &mut reply.state {
+                    state.details = *details;
+                }
+                self.pass_to_turn(reply);
+            }
             ToExecutor::Observed(mut reply, observation) => {
                 if let Ok(state) = &mut reply.state {
                     state.observation = Some(*observation);
@@ -419,6 +410,12 @@ impl ExecutorTask {
             Job::Ended(nonce, result, turn)
         });
     }
+}
+
+fn readable(output: io::Result<OutputChunk>) -> Option<OutputChunk> {
+    output
+        .inspect_err(|error| tracing::debug!(%error, "cannot read the output of a run"))
+        .ok()
 }
 
 fn read_journal(folder: &Path) -> Result<Journal, String> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use hivemind_base::atomic_file;
 use hivemind_types::keys::hash;
+use serde::de::DeserializeOwned;
 use tokio::sync::{Notify, mpsc};
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
@@ -58,12 +59,14 @@ fn file_of(directory: &Path, service: &str) -> PathBuf {
     directory.join(FOLDER).join(format!("{name}.json"))
 }
 
+/// `None` if the file does not exist.
+pub(super) fn read_json<T: DeserializeOwned>(file: &Path) -> io::Result<Option<T>> {
+    let json = atomic_file::read(file)?;
+    Ok(json.map(|json| serde_json::from_slice(&json)).transpose()?)
+}
+
 fn read(file: &Path) -> Option<Turn> {
-    let turn = || -> io::Result<Option<Turn>> {
-        let json = atomic_file::read(file)?;
-        Ok(json.map(|json| serde_json::from_slice(&json)).transpose()?)
-    };
-    turn().unwrap_or_else(|error| {
+    read_json(file).unwrap_or_else(|error| {
         tracing::warn!(%error, file = %file.display(), "cannot read the turn of a rollout");
         None
     })

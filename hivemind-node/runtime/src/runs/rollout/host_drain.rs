@@ -4,7 +4,6 @@
 //! The host saves the reason that it has given. If the cluster has another one, an operator has
 //! drained the host, and a reboot never changes that.
 
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +25,7 @@ use tokio::sync::watch;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
+use super::driver::read_json;
 use crate::NodeHandle;
 
 /// The file with the [`DrainRecord`], in the data directory.
@@ -55,7 +55,7 @@ impl<'a> HostDrain<'a> {
         let file = directory.map(|directory| directory.join(FILE));
         let record = file
             .as_deref()
-            .map_or(Ok(None), read_record)
+            .map_or(Ok(None), read_json)
             .unwrap_or_else(|error| {
                 tracing::debug!(%error, "cannot read the drain of the last reboot");
                 None
@@ -148,13 +148,6 @@ impl<'a> HostDrain<'a> {
             }
             node.set_problems_of("reboot", ProblemKind::Role, None);
         }
-    }
-}
-
-fn read_record(file: &Path) -> io::Result<Option<DrainRecord>> {
-    match atomic_file::read(file)? {
-        Some(json) => Ok(Some(serde_json::from_slice(&json)?)),
-        None => Ok(None),
     }
 }
 

@@ -216,13 +216,13 @@ impl Readers {
     async fn get_requests(self, proxy: MemberInfo, path: String) -> io::Result<ServiceRequests> {
         let idle = self.idle.lock().remove(&proxy.node);
         if let Some(mut connection) = idle
-            && let Ok(counts) = get(&mut connection, &path).await
+            && let Ok(counts) = get(&mut connection, &path, None).await
         {
             self.keep(&proxy, connection);
             return Ok(counts);
         }
         let mut connection = self.connect(&proxy).await?;
-        let counts = get(&mut connection, &path).await?;
+        let counts = get(&mut connection, &path, None).await?;
         self.keep(&proxy, connection);
         Ok(counts)
     }
@@ -368,7 +368,7 @@ async fn read_state(
         .first()
         .map(|tag| format!("{service} with the tag {tag}"));
     if reaches_host && *is_full_survey {
-        let listeners: Listeners = get(connection, LISTENERS_PATH).await?;
+        let listeners: Listeners = get(connection, LISTENERS_PATH, None).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
         state.outdated_proxy = listeners
             .outdated_proxies
@@ -423,7 +423,7 @@ async fn read_host(
             }
         }
     } else if !instances.is_empty() {
-        let listeners: Listeners = get(connection, LISTENERS_PATH).await?;
+        let listeners: Listeners = get(connection, LISTENERS_PATH, None).await?;
         state.silent_dns_servers = listeners.silent_dns_servers;
         state.outdated_proxy = listeners
             .outdated_proxies
@@ -483,17 +483,21 @@ fn has_address(listed: &ListedInstance, reader: &MemberInfo) -> bool {
     !listed.addresses.is_empty() || is_in_dns || listed.port == 0
 }
 
-async fn get<T: DeserializeOwned>(connection: &mut Connection, path: &str) -> io::Result<T> {
-    let request = Request::get(path)
-        .body(String::new())
-        .map_err(io::Error::other)?;
+/// With a `site`, the response is the one for the clients there.
+async fn get<T: DeserializeOwned>(
+    connection: &mut Connection,
+    path: &str,
+    site: Option<&str>,
+) -> io::Result<T> {
+    let mut request = Request::get(path);
+    if let Some(site) = site {
+        request = request.header("hivemind-site", site);
+    }
+    let request = request.body(String::new()).map_err(io::Error::other)?;
     let body = connection.fetch(request, MAX_PAGE_BYTES).await?;
-    serde_json::from_slice(&body).map_err(invalid_json)
-}
-
-/// Omits serde's message, which can quote a value.
-fn invalid_json(error: serde_json::Error) -> io::Error {
-    io::Error::other(format!("unexpected JSON at column {}", error.column()))
+    // Omits serde's message, which can quote a value.
+    serde_json::from_slice(&body)
+        .map_err(|error| io::Error::other(format!("unexpected JSON at column {}", error.column())))
 }
 
 fn is_reachable(listed: &ListedInstance) -> bool {
@@ -552,18 +556,8 @@ impl Pages {
             self.filter,
             percent_encoded(self.after.as_ref().expect("there is a next page"))
         );
-        let mut request = Request::get(path);
         // The list must be the one for the reader's own clients.
-        if let Some(site) = reader.site() {
-            request = request.header("hivemind-site", site);
-        }
-        let body = connection
-            .fetch(
-                request.body(String::new()).map_err(io::Error::other)?,
-                MAX_PAGE_BYTES,
-            )
-            .await?;
-        let mut page: Services = serde_json::from_slice(&body).map_err(invalid_json)?;
+        let mut page: Services = get(connection, &path, reader.site()).await?;
         if !page.complete {
             return Err(io::Error::other("the reader lacks the data of some hosts"));
         }
