@@ -38,29 +38,19 @@ impl ApiNode for NodeHandle {
     }
 
     fn until_boot_reported<'a>(&'a self, region: &'a str) -> BoxFuture<'a, bool> {
-        if self
+        let is_local = self
             .view()
-            .is_some_and(|view| view.cluster_state.local_region(region, view.node).is_some())
-        {
-            let mut regions = self.regions_knowing_boot.subscribe();
-            return Box::pin(async move {
-                timeout(
-                    BOOT_REPORT_TIMEOUT,
-                    regions.wait_for(|names| names.contains(region)),
-                )
-                .await
-                .is_ok()
-            });
-        }
-        let mut reported = self.is_boot_reported.subscribe();
-        Box::pin(async move {
-            timeout(
-                BOOT_REPORT_TIMEOUT,
-                reported.wait_for(|is_reported| *is_reported),
-            )
-            .await
-            .is_ok()
-        })
+            .is_some_and(|view| view.cluster_state.local_region(region, view.node).is_some());
+        let reported = async move {
+            if is_local {
+                let mut regions = self.regions_knowing_boot.subscribe();
+                drop(regions.wait_for(|names| names.contains(region)).await);
+            } else {
+                let mut reported = self.is_boot_reported.subscribe();
+                drop(reported.wait_for(|is_reported| *is_reported).await);
+            }
+        };
+        Box::pin(async move { timeout(BOOT_REPORT_TIMEOUT, reported).await.is_ok() })
     }
 
     fn leader(&self) -> Option<NodeId> {

@@ -70,17 +70,9 @@ impl<T: Clone> FeedSender<T> {
 }
 
 /// Makes subscriptions. It does not keep the feed open after the sender is gone.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct FeedSubscriber<T> {
     sender: broadcast::WeakSender<FeedItem<T>>,
-}
-
-impl<T> Clone for FeedSubscriber<T> {
-    fn clone(&self) -> Self {
-        FeedSubscriber {
-            sender: self.sender.clone(),
-        }
-    }
 }
 
 impl<T: Clone> FeedSubscriber<T> {

@@ -187,22 +187,16 @@ impl NodeHandle {
     /// not continue with a replica that has differed from the others: [`RecoveryError::Outvoted`].
     pub async fn recover(&self, statement: RecoveryStatement) -> Option<Result<(), RecoveryError>> {
         let recovery = statement.0.recovery.clone();
-        if self
-            .query(move |machine: &Machine| machine.would_leave_working_cluster(&recovery))
-            .await
-            .ok()?
-        {
-            return Some(Err(RecoveryError::HearsLeader));
+        let find_obstacle = move |machine: &Machine| {
+            if machine.would_leave_working_cluster(&recovery) {
+                return Some(RecoveryError::HearsLeader);
+            }
+            continues_outvoted_copy(machine, &recovery).then_some(RecoveryError::Outvoted)
+        };
+        match self.query(find_obstacle).await.ok()? {
+            Some(obstacle) => Some(Err(obstacle)),
+            None => self.force_recovery(statement).await,
         }
-        let recovery = statement.0.recovery.clone();
-        if self
-            .query(move |machine: &Machine| continues_outvoted_copy(machine, &recovery))
-            .await
-            .ok()?
-        {
-            return Some(Err(RecoveryError::Outvoted));
-        }
-        self.force_recovery(statement).await
     }
 
     /// Like [`recover`](Self::recover), without these two checks. The cluster that the node leaves

@@ -68,10 +68,8 @@ impl BackupStream {
 
     pub(super) fn fetched(fetch: RegionFetch) -> Self {
         BackupStream {
-            head: Bytes::new(),
-            files: VecDeque::new(),
             reading: Some(Reading::Fetched(Box::new(fetch))),
-            failures: Vec::new(),
+            ..BackupStream::new(Bytes::new(), VecDeque::new())
         }
     }
 

@@ -5,7 +5,6 @@
 //! uses it, also after a crash.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -74,11 +73,5 @@ impl BackupUploads {
         self.uploads
             .lock()
             .retain(|_, upload| upload.used_at.elapsed() < limit);
-    }
-}
-
-impl fmt::Debug for BackupUploads {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("BackupUploads").finish_non_exhaustive()
     }
 }

@@ -9,7 +9,7 @@ use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
 use hivemind_sections::catalog::{ServiceEntry, names};
 
-use super::instances::{EntryInstances, Target};
+use super::instances::EntryInstances;
 use crate::NodeHandle;
 
 /// The instances of a service that the registry has for the member `own`.
@@ -25,14 +25,6 @@ pub async fn own_instances(
     let stream = StreamName::new(TABLE)?;
     let filter = SubjectFilter::new("srv/*/*")?;
     let label = names::label(service);
-    let is_own = |target: &Target| match target {
-        Target::Origin(name) | Target::Member(name) => *name == own.name,
-        Target::Address(ip) => own
-            .addresses
-            .iter()
-            .any(|address| address.ip().to_canonical() == *ip),
-        Target::HostName(_) | Target::OutsideNode => false,
-    };
     let mut found = Vec::new();
     let mut after = None;
     loop {
@@ -54,7 +46,7 @@ pub async fn own_instances(
             .flat_map(|entry| entry.instances);
         found.extend(
             instances
-                .filter(|(target, entry)| is_own(target) && entry.label() == label)
+                .filter(|(target, entry)| target.leads_to(own) && entry.label() == label)
                 .map(|(_, entry)| entry),
         );
         let Some(last) = page.records.last() else {

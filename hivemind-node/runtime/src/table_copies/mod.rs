@@ -481,17 +481,12 @@ impl TableCopies {
         let entries = self.entries.lock();
         let status = |(id, entry): (&TableId, &Entry)| {
             let copy = entry.copy.as_ref()?;
-            let region = Arc::clone(&id.region);
-            let table = id.table.clone();
-            let revision = copy.revision();
-            let keys = copy.len();
-            let bytes = copy.bytes();
             Some(CopyStatus {
-                region,
-                table,
-                revision,
-                keys,
-                bytes,
+                region: Arc::clone(&id.region),
+                table: id.table.clone(),
+                revision: copy.revision(),
+                keys: copy.len(),
+                bytes: copy.bytes(),
                 stale_since: self.stale_since(id, entry),
             })
         };
@@ -503,21 +498,15 @@ impl Entries {
     /// All caches as they are now.
     fn states(&self) -> CopyStates {
         let state = |(id, entry): (&TableId, &Entry)| {
-            let Entry {
-                updated,
-                list,
-                deletions,
-                ..
-            } = *entry;
             Some((
                 id.clone(),
                 CopyState {
                     copy: entry.copy.clone()?,
                     group: entry.group?,
                     prefixes: entry.prefixes.clone(),
-                    updated,
-                    list,
-                    deletions,
+                    updated: entry.updated,
+                    list: entry.list,
+                    deletions: entry.deletions,
                 },
             ))
         };
