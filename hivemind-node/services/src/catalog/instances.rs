@@ -61,11 +61,7 @@ pub(super) fn of_host(
                 is_kept: true,
             };
             if is_absent(view, node) {
-                kept.listed.down_since_ms = view
-                    .cluster_state
-                    .absent_by_id()
-                    .get(&node)
-                    .map(|absent| absent.since.0);
+                kept.listed.down_since_ms = down_since_ms(view, node);
             }
             candidates.insert(kept.key.clone(), kept);
         }
@@ -86,15 +82,15 @@ pub(super) fn of_down_host(
         let Candidate {
             key, mut listed, ..
         } = candidate(view, node, &host, instance);
-        listed.down_since_ms = view
-            .cluster_state
-            .absent_by_id()
-            .get(&node)
-            .map(|absent| absent.since.0);
+        listed.down_since_ms = down_since_ms(view, node);
         listed.reason = listed.reason();
         (key, Arc::new(listed))
     };
     host.instances().map(convert).collect()
+}
+
+fn down_since_ms(view: &View, node: NodeId) -> Option<u64> {
+    Some(view.cluster_state.absent_by_id().get(&node)?.since.0)
 }
 
 fn candidate(

@@ -244,19 +244,9 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
         }
         event::Event::AdmissionChanged(AdmissionChange::DrainChanged {
             name,
-            is_drained: true,
+            is_drained,
             reason,
-        }) => Event::Drained {
-            member: host_ref(name, None),
-            reason: reason.as_ref().map(ToString::to_string),
-        },
-        event::Event::AdmissionChanged(AdmissionChange::DrainChanged {
-            name,
-            is_drained: false,
-            ..
-        }) => Event::Resumed {
-            member: host_ref(name, None),
-        },
+        }) => drain_change(host_ref(name, None), *is_drained, reason.as_ref()),
         event::Event::GrantsSwitched { are_on } => Event::GrantsSwitched { enabled: *are_on },
         event::Event::RecoveryAcknowledged => Event::RecoveryAcknowledged {},
         event::Event::RecoveryKeyReplaced { .. } => Event::RecoveryKeyReplaced {},
@@ -284,18 +274,16 @@ pub(super) fn event_json(event: &event::Event, names: &mut MemberNames) -> Event
         },
         event::Event::DrainChanged {
             node,
-            is_drained: true,
+            is_drained,
             reason,
-        } => Event::Drained {
-            member: names.member_ref(*node),
-            reason: reason.as_ref().map(ToString::to_string),
-        },
-        event::Event::DrainChanged {
-            node,
-            is_drained: false,
-            reason: _,
-        } => Event::Resumed {
-            member: names.member_ref(*node),
-        },
+        } => drain_change(names.member_ref(*node), *is_drained, reason.as_ref()),
     }
+}
+
+fn drain_change(member: MemberRef, is_drained: bool, reason: Option<&impl ToString>) -> Event {
+    if !is_drained {
+        return Event::Resumed { member };
+    }
+    let reason = reason.map(ToString::to_string);
+    Event::Drained { member, reason }
 }

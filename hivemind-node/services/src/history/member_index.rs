@@ -98,53 +98,25 @@ impl MemberIndex {
     }
 
     pub(super) fn lost_at(&self, name: &str) -> Option<u64> {
-        let is_loss = |fact: &Fact| {
-            matches!(
-                fact,
-                Fact::Unreachable(_)
-                    | Fact::Committed {
-                        event: Event::Restarting { .. },
-                        ..
-                    }
-            )
-        };
-        let is_return = |fact: &Fact| {
-            matches!(
-                fact,
-                Fact::Reachable(_)
-                    | Fact::Committed {
-                        event: Event::Joined { .. } | Event::Restarted { .. },
-                        ..
-                    }
-            )
-        };
-        let is_failure = |fact: &Fact| {
-            matches!(
-                fact,
-                Fact::Committed {
-                    event: Event::Left { .. } | Event::RestartOverdue { .. },
-                    ..
-                }
-            )
-        };
-        let since_return = self
-            .members
-            .get(name)?
-            .latest
-            .iter()
-            .rev()
-            .take_while(|occurrence| !is_return(&occurrence.fact));
-        let loss = since_return
-            .clone()
-            .find(|occurrence| is_loss(&occurrence.fact));
         // Only neighbors notice the silence itself. Other nodes learn of it from the first event
         // about it.
-        loss.or_else(|| {
-            since_return
-                .filter(|occurrence| is_failure(&occurrence.fact))
-                .last()
-        })?
-        .time_ms()
+        let mut first_failure_ms = None;
+        for occurrence in self.members.get(name)?.latest.iter().rev() {
+            match &occurrence.fact {
+                Fact::Reachable(_) => break,
+                Fact::Unreachable(_) => return occurrence.time_ms(),
+                Fact::Committed { event, .. } => match event {
+                    Event::Joined { .. } | Event::Restarted { .. } => break,
+                    Event::Restarting { .. } => return occurrence.time_ms(),
+                    Event::Left { .. } | Event::RestartOverdue { .. } => {
+                        first_failure_ms = occurrence.time_ms();
+                    }
+                    _ => {}
+                },
+                _ => {}
+            }
+        }
+        first_failure_ms
     }
 
     pub(super) fn find(&self, name_or_id: &str) -> Option<MemberEntries> {

@@ -147,37 +147,32 @@ impl Follower<'_> {
             }
             _ => None,
         };
-        let is_cut_off = matches!(event, Event::RestartOverdue { .. })
-            && matches!(
-                logged.event_and_detail(),
-                Ok((_, Some(EventDetail::CutOff)))
-            );
-        let was_down = matches!(event, Event::RestartOverdue { .. })
-            && matches!(
-                logged.event_and_detail(),
-                Ok((_, Some(EventDetail::TiesReleased)))
-            );
-        let is_state_machine = matches!(event, Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } if group.is_state_machine());
         let mut whereabouts = Whereabouts {
             site: site.map(str::to_owned),
-            is_cut_off,
-            was_down,
-            leader_of: None,
-            time_away: None,
-            is_state_machine,
+            ..Whereabouts::default()
         };
-        if matches!(event, Event::FeatureEnabled { .. }) {
-            match logged.event_and_detail() {
-                Ok((_, Some(EventDetail::LeaderSiteChanged { region, site }))) => {
+        let detail = || logged.event_and_detail().ok()?.1;
+        match event {
+            Event::RegionChanged { group, .. } | Event::RegionDeleted { group, .. } => {
+                whereabouts.is_state_machine = group.is_state_machine();
+            }
+            Event::RestartOverdue { .. } => match detail() {
+                Some(EventDetail::CutOff) => whereabouts.is_cut_off = true,
+                Some(EventDetail::TiesReleased) => whereabouts.was_down = true,
+                _ => {}
+            },
+            Event::FeatureEnabled { .. } => match detail() {
+                Some(EventDetail::LeaderSiteChanged { region, site }) => {
                     whereabouts.site = site.map(String::from);
                     whereabouts.leader_of = Some(region.to_string());
                 }
-                Ok((_, Some(EventDetail::TimeAwayChanged { site, time }))) => {
+                Some(EventDetail::TimeAwayChanged { site, time }) => {
                     whereabouts.site = Some(site.to_string());
                     whereabouts.time_away = Some(time);
                 }
                 _ => {}
-            }
+            },
+            _ => {}
         }
         Fact::Committed {
             position,

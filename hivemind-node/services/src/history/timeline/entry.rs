@@ -213,38 +213,25 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::Joined { member, .. } => about(member, "member", "joined"),
         Event::Left {
             member,
-            reason: LeaveReason::Failed,
+            reason,
             reporters,
-        } => {
-            let author = (!reporters.is_empty()).then(|| names(reporters));
-            TimelineEntry {
+        } => match reason {
+            LeaveReason::Failed => TimelineEntry {
                 failure: true,
-                author,
+                author: (!reporters.is_empty()).then(|| names(reporters)),
                 ..about(member, "member", "is down")
-            }
-        }
-        Event::Left {
-            member,
-            reason: LeaveReason::Requested,
-            ..
-        } => about(member, "member", "left"),
-        Event::Left {
-            member,
-            reason: LeaveReason::Evicted,
-            ..
-        } => about(member, "member", "was evicted"),
+            },
+            LeaveReason::Requested => about(member, "member", "left"),
+            LeaveReason::Evicted => about(member, "member", "was evicted"),
+        },
         Event::VotingStatusChanged {
             member,
-            voting_status: VotingStatus::Voter,
-        } => about(member, "election", "became a voter"),
-        Event::VotingStatusChanged {
-            member,
-            voting_status: VotingStatus::Learner,
-        } => about(member, "election", "became a learner"),
-        Event::VotingStatusChanged {
-            member,
-            voting_status: VotingStatus::None,
-        } => about(member, "election", "stopped voting"),
+            voting_status,
+        } => match voting_status {
+            VotingStatus::Voter => about(member, "election", "became a voter"),
+            VotingStatus::Learner => about(member, "election", "became a learner"),
+            VotingStatus::None => about(member, "election", "stopped voting"),
+        },
         Event::Restarting { member, .. } => about(member, "member", "announced a restart"),
         Event::Restarted { member } => about(member, "member", "is back from its restart"),
         Event::RestartOverdue { member } => TimelineEntry {
@@ -260,14 +247,10 @@ pub fn of_event(logged: &LoggedEvent) -> Option<TimelineEntry> {
         Event::GrantsChanged { member, .. } | Event::PermissionsChanged { member } => {
             about(member, "member", "got other rights")
         }
-        Event::Drained {
-            member,
-            reason: Some(reason),
-        } => about(member, "drain", &format!("was drained: {reason}")),
-        Event::Drained {
-            member,
-            reason: None,
-        } => about(member, "drain", "was drained"),
+        Event::Drained { member, reason } => match reason {
+            Some(reason) => about(member, "drain", &format!("was drained: {reason}")),
+            None => about(member, "drain", "was drained"),
+        },
         Event::Resumed { member } => about(member, "drain", "was resumed"),
         Event::GrantsSwitched { enabled } => of_cluster(if *enabled {
             "grants were switched on"
