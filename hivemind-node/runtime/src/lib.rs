@@ -124,6 +124,7 @@ pub use state_machine::{
     MaybeStaleOutput, Replicated, StateMachine, StateMachineError, StateMachineVersion, StateWatch,
 };
 pub use table_copies::{CopyPrefixes, CopyPrefixesError, CopyStatus};
+pub use temporary_errors::is_temporary;
 
 /// Reads a node's state and sends requests to it. Cheap to clone. A handle does not keep the node
 /// running.
@@ -140,8 +141,7 @@ pub struct NodeHandle {
     reports: FeedSubscriber<Arc<Report>>,
     transport: Transport,
     clock: Clock,
-    /// It is set before the start of the node returns.
-    is_ephemeral: Arc<std::sync::atomic::AtomicBool>,
+    is_ephemeral: bool,
     disk_budget: DiskBudget,
     measurements: Arc<Measurements>,
     problems: ProblemBoard,

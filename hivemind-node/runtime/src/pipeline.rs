@@ -19,10 +19,7 @@ const MAX_BYTES_ABOARD: u64 = 64 << 10;
 
 /// The size of the largest chunk for this node.
 pub fn max_chunk_size(node: &NodeHandle) -> u64 {
-    let is_aboard = node
-        .view()
-        .is_some_and(|view| view.cluster_state.is_aboard(view.node));
-    if is_aboard {
+    if node.is_aboard() {
         MAX_BYTES_ABOARD
     } else {
         Piece::MAX_BYTES

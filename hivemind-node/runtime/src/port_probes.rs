@@ -93,10 +93,7 @@ impl PortProber {
                     .await;
             }
 
-            tokio::select! {
-                () = sleep(ProbeSchedule::ROUND) => {}
-                _ = self.node.stopped() => return,
-            }
+            sleep(ProbeSchedule::ROUND).await;
             let due = if running.is_empty() {
                 self.schedule
                     .next_due()

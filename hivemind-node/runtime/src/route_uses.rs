@@ -5,7 +5,6 @@
 //! it.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
@@ -69,13 +68,6 @@ struct Delivery {
 
 /// Runs on a proxy until the node stops.
 pub(crate) async fn send_missing_records(node: &NodeHandle) {
-    tokio::select! {
-        _ = node.stopped() => {}
-        never = follow_proxy(node) => match never {},
-    }
-}
-
-async fn follow_proxy(node: &NodeHandle) -> Infallible {
     let proxy = loop {
         match node.role_handle::<Box<dyn ProxyHandle>>() {
             Some(proxy) => break proxy,

@@ -15,7 +15,7 @@ pub(crate) const FOLDER: &str = "ca";
 const NEXT: &str = "next";
 
 /// The CAs with their private keys, in memory and on disk. Only voters have any.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct CaKeyStore {
     stored: RwLock<Held>,
     /// Directory of the CAs, or `None` if they are only in memory.
@@ -43,27 +43,21 @@ impl CaKeyStore {
         };
         CaKeyStore {
             stored: RwLock::new(stored),
-            folder: None,
             is_external: true,
-            file_lock: Mutex::new(()),
-            rotation_lock: Default::default(),
+            ..CaKeyStore::default()
         }
     }
 
     /// Opens the store in a data directory, or in memory if `data_folder` is `None`.
     pub(crate) fn open(data_folder: Option<&PathBuf>) -> Result<Self, CertificateFileError> {
-        let folder = data_folder.map(|data_folder| data_folder.join(FOLDER));
-        let stored = folder
-            .as_deref()
-            .map(load_stored)
-            .transpose()?
-            .unwrap_or_default();
+        let Some(data_folder) = data_folder else {
+            return Ok(CaKeyStore::default());
+        };
+        let folder = data_folder.join(FOLDER);
         Ok(CaKeyStore {
-            stored: RwLock::new(stored),
-            folder,
-            is_external: false,
-            file_lock: Mutex::new(()),
-            rotation_lock: Default::default(),
+            stored: RwLock::new(load_stored(&folder)?),
+            folder: Some(folder),
+            ..CaKeyStore::default()
         })
     }
 
@@ -107,7 +101,7 @@ impl CaKeyStore {
         if let Some(folder) = &self.folder {
             ca.save(folder)?;
         }
-        self.update(|stored| stored.current = Some(ca));
+        self.stored.write().current = Some(ca);
         Ok(())
     }
 
@@ -122,7 +116,7 @@ impl CaKeyStore {
             remove(&folder)?;
             ca.save(&folder)?;
         }
-        self.update(|stored| stored.next = Some(ca));
+        self.stored.write().next = Some(ca);
         Ok(())
     }
 
@@ -136,23 +130,30 @@ impl CaKeyStore {
         if let Some(folder) = &self.folder {
             remove(&folder.join(NEXT))?;
         }
-        self.update(|stored| stored.next = None);
+        self.stored.write().next = None;
         Ok(())
     }
 
     pub(crate) fn clear(&self) -> Result<(), CertificateFileError> {
         let _lock = self.file_lock.lock();
         self.folder.as_deref().map(remove).transpose()?;
-        self.update(|stored| *stored = Held::default());
+        *self.stored.write() = Held::default();
         Ok(())
+    }
+
+    /// Makes a change on a blocking thread, because it waits for the disk.
+    pub(crate) async fn change(
+        self: &Arc<Self>,
+        change: impl FnOnce(&CaKeyStore) -> Result<(), CertificateFileError> + Send + 'static,
+    ) -> Result<(), CertificateFileError> {
+        let store = Arc::clone(self);
+        tokio::task::spawn_blocking(move || change(&store))
+            .await
+            .expect("writing files does not panic and is not aborted")
     }
 
     fn stored(&self) -> Held {
         self.stored.read().clone()
-    }
-
-    fn update(&self, update: impl FnOnce(&mut Held)) {
-        update(&mut self.stored.write());
     }
 }
 

@@ -11,13 +11,13 @@ use hivemind_core::ids::{Digest256, NodeName};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::Outcome;
 use hivemind_core::wire::control_operation::ControlOperation;
-use hivemind_pki::{CertificateAuthority, CertificateFileError};
+use hivemind_pki::CertificateAuthority;
 use tokio::time::timeout;
 
 use super::ca_key_store::CaKeyStore;
 use super::trusted_roots::is_trusted;
 use crate::NodeHandle;
-use crate::rpc::client::{REQUEST_TIMEOUT, RpcClient, voter_addresses};
+use crate::rpc::client::{RpcClient, voter_addresses};
 use crate::rpc::enroll_error::EnrollError;
 use crate::rpc::protocol::{EnrollmentRequest, EnrollmentResponse, MAX_VOTERS};
 
@@ -46,13 +46,6 @@ enum SyncStep {
 
 impl CaKeySync {
     pub(crate) async fn run(&self) {
-        tokio::select! {
-            _ = self.handle.stopped() => {}
-            () = self.sync() => {}
-        }
-    }
-
-    async fn sync(&self) {
         while let Some(view) = self
             .handle
             .wait_for_view(|view| self.next_step(view).is_some())
@@ -112,44 +105,36 @@ impl CaKeySync {
         match step {
             SyncStep::Fetch(digest) => {
                 let fetched = self.fetch(view, digest).await?;
-                self.change_store(move |ca_keys| {
-                    // Store it as the next key first, so that a crash always leaves one complete
-                    // key.
-                    if ca_keys.current().is_none() {
-                        return ca_keys.set_current(fetched);
-                    }
-                    ca_keys.set_next(fetched)?;
-                    ca_keys.switch_to_next()
-                })
-                .await?;
+                self.ca_keys
+                    .change(move |ca_keys| {
+                        // Store it as the next key first, so that a crash always leaves one complete
+                        // key.
+                        if ca_keys.current().is_none() {
+                            return ca_keys.set_current(fetched);
+                        }
+                        ca_keys.set_next(fetched)?;
+                        ca_keys.switch_to_next()
+                    })
+                    .await?;
                 tracing::info!(node = %self.name, "received the CA key; this voter can now issue certificates");
             }
             SyncStep::FetchNext(digest) => {
                 let fetched = self.fetch(view, Some(digest)).await?;
-                self.change_store(move |ca_keys| ca_keys.set_next(fetched))
+                self.ca_keys
+                    .change(move |ca_keys| ca_keys.set_next(fetched))
                     .await?;
             }
             SyncStep::SwitchToNext => {
-                self.change_store(CaKeyStore::switch_to_next).await?;
+                self.ca_keys.change(CaKeyStore::switch_to_next).await?;
                 tracing::info!(node = %self.name, "this voter now issues certificates with the new CA");
             }
             SyncStep::ReportKey(ca) => self.report_key(view, ca).await,
             SyncStep::DeleteKeys => {
-                self.change_store(CaKeyStore::clear).await?;
+                self.ca_keys.change(CaKeyStore::clear).await?;
                 tracing::info!(node = %self.name, "deleted the CA key, because this node is no longer a voter");
             }
         }
         Ok(())
-    }
-
-    async fn change_store(
-        &self,
-        change: impl FnOnce(&CaKeyStore) -> Result<(), CertificateFileError> + Send + 'static,
-    ) -> Result<(), CertificateFileError> {
-        let ca_keys = self.ca_keys.clone();
-        tokio::task::spawn_blocking(move || change(&ca_keys))
-            .await
-            .expect("the task neither panics nor is aborted")
     }
 
     /// Proposes the report and waits until the cluster state shows it.
@@ -195,11 +180,7 @@ impl CaKeySync {
         );
         addresses.truncate(MAX_VOTERS);
         let (response, server) = client
-            .request(
-                &addresses,
-                |_| EnrollmentRequest::CaKey { ca: digest },
-                REQUEST_TIMEOUT,
-            )
+            .request(&addresses, |_| EnrollmentRequest::CaKey { ca: digest })
             .await?;
         tracing::debug!(address = %server.address, "got a response to the request for the CA key");
         let pem = match response {

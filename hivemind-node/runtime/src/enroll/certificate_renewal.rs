@@ -31,7 +31,7 @@ use hivemind_pki::{
     CERTIFICATE_GRACE, CLOCK_TOLERANCE, CertificateAuthority, Fingerprint, NodeIdentity, Validity,
     has_authority_key_id,
 };
-use hivemind_transport::{ConnectionRefusal, Transport};
+use hivemind_transport::ConnectionRefusal;
 use rustls::pki_types::CertificateDer;
 use tokio::time::Instant;
 
@@ -236,7 +236,6 @@ pub(crate) struct CertificateRenewal {
     pub(crate) identity: NodeIdentity,
     pub(crate) ca_keys: Arc<CaKeyStore>,
     pub(crate) handle: NodeHandle,
-    pub(crate) transport: Transport,
     /// Directory of the certificate file, or `None` if the certificate is only in memory.
     pub(crate) folder: Option<PathBuf>,
     /// Where to find voters before the node is a member.
@@ -246,16 +245,8 @@ pub(crate) struct CertificateRenewal {
 }
 
 impl CertificateRenewal {
-    pub(crate) async fn run(&mut self) {
-        let handle = self.handle.clone();
-        tokio::select! {
-            _ = handle.stopped() => {}
-            () = self.renew_when_due() => {}
-        }
-    }
-
     #[expect(clippy::disallowed_methods, reason = "a certificate has dates")]
-    async fn renew_when_due(&mut self) {
+    pub(crate) async fn run(&mut self) {
         let started = Instant::now();
         let mut schedule =
             RenewalSchedule::new(self.identity.validity(), Instant::now(), SystemTime::now());
@@ -335,7 +326,7 @@ impl CertificateRenewal {
                 }
                 Err(error) => {
                     tracing::warn!(node = %self.name, "cannot renew the certificate: {error}");
-                    awaits_link = !self.has_quorum() && self.is_aboard();
+                    awaits_link = !self.has_quorum() && self.handle.is_aboard();
                     let distrusted = if awaits_link {
                         distrusted_server(&error)
                     } else {
@@ -383,18 +374,13 @@ impl CertificateRenewal {
 
     /// The total number of handshakes that have failed because of a CA.
     fn refused_handshakes(&self) -> u64 {
-        self.transport
+        self.handle
+            .transport
             .stats()
             .refused
             .get(&ConnectionRefusal::OtherCa)
             .copied()
             .unwrap_or_default()
-    }
-
-    fn is_aboard(&self) -> bool {
-        self.handle
-            .view()
-            .is_some_and(|view| view.cluster_state.is_aboard(view.node))
     }
 
     /// Time since the last contact to the leader, or since the start.
@@ -440,7 +426,7 @@ impl CertificateRenewal {
         if self.identity.recovery_key() != recovery_key {
             self.identity = self.identity.clone().with_recovery_key(recovery_key);
             if roots.is_none()
-                && let Err(error) = self.transport.replace_identity(&self.identity)
+                && let Err(error) = self.handle.transport.replace_identity(&self.identity)
             {
                 tracing::warn!(node = %self.name, "cannot save the changed list of trusted CAs: {error}");
             }
@@ -613,7 +599,7 @@ impl CertificateRenewal {
     /// Uses a new identity for new connections, and saves its certificates.
     fn apply_identity(&mut self, identity: NodeIdentity) -> Result<(), EnrollError> {
         let identity = identity.with_recovery_key(self.identity.recovery_key());
-        self.transport.replace_identity(&identity)?;
+        self.handle.transport.replace_identity(&identity)?;
         self.identity = identity;
         if let Some(folder) = &self.folder {
             save_certificate(folder, &self.identity)?;

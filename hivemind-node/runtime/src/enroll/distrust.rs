@@ -43,5 +43,5 @@ pub(super) async fn report(identity: &NodeIdentity, address: SocketAddr) {
         key: identity.public(),
         signature: identity.keys().sign(&digest(&server.channel)),
     };
-    client.tell(address, request).await;
+    let _result = client.call(address, request).await;
 }

@@ -34,7 +34,7 @@ use hivemind_pki::{CertificateFileError, NodeIdentity, certificate_request, pars
 use hivemind_storage::Storage;
 use rustls::pki_types::CertificateDer;
 
-use crate::rpc::client::{REQUEST_TIMEOUT, RpcClient, VerifiedServer};
+use crate::rpc::client::{RpcClient, VerifiedServer};
 pub use crate::rpc::enroll_error::EnrollError;
 pub use crate::rpc::member_checks::{ask_members, check_reachable, own_addresses};
 pub use crate::rpc::protocol::ClusterStatus;
@@ -175,13 +175,9 @@ pub async fn renew_certificate(
     let request = certificate_request(identity.keys(), name)?;
     let client = RpcClient::member_or_anonymous(identity)?;
     let (response, peer) = client
-        .request(
-            addresses,
-            |_| EnrollmentRequest::Renew {
-                request: request.clone(),
-            },
-            REQUEST_TIMEOUT,
-        )
+        .request(addresses, |_| EnrollmentRequest::Renew {
+            request: request.clone(),
+        })
         .await?;
     Ok(check_response(response, peer, identity.keys().clone(), name)?.0)
 }
@@ -205,7 +201,6 @@ fn check_response(
                 voters,
             )
         }
-        EnrollmentResponse::Issued { .. } => return Err(EnrollError::UnexpectedResponse),
         EnrollmentResponse::Refused(refusal) => return Err(EnrollError::Refused(refusal)),
         _ => return Err(EnrollError::UnexpectedResponse),
     };
@@ -286,10 +281,7 @@ mod tests {
             enrollment: signed(Digest256([7; 32])),
             request: request.clone(),
         };
-        let (response, _) = client
-            .request(token.addresses(), replayed, REQUEST_TIMEOUT)
-            .await
-            .unwrap();
+        let (response, _) = client.request(token.addresses(), replayed).await.unwrap();
         assert!(matches!(
             response,
             EnrollmentResponse::Refused(Refusal::BadProof)
@@ -298,10 +290,7 @@ mod tests {
             enrollment: signed(peer.channel),
             request: request.clone(),
         };
-        let (response, _) = client
-            .request(token.addresses(), fresh, REQUEST_TIMEOUT)
-            .await
-            .unwrap();
+        let (response, _) = client.request(token.addresses(), fresh).await.unwrap();
         assert!(matches!(response, EnrollmentResponse::Issued { .. }));
         first_voter.stop().await;
     }

@@ -7,7 +7,6 @@ pub(crate) mod recent_commit;
 mod region_access;
 pub(crate) mod shared_waits;
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -322,15 +321,10 @@ impl NodeHandle {
             .collect()
     }
 
-    /// Changes what is registered for these hosts in the view.
-    pub(crate) async fn set_registered(&self, hosts: Vec<(NodeId, Option<Bytes>)>) {
-        self.send_input(MachineInput::Registered { hosts }).await;
-    }
-
-    /// Replaces the addresses of the seeds.
-    pub(crate) async fn set_seeds(&self, addresses: Vec<SocketAddr>) {
-        self.send_input(MachineInput::SeedsChanged { addresses })
-            .await;
+    /// Whether the view has this node on a ship.
+    pub(crate) fn is_aboard(&self) -> bool {
+        self.view()
+            .is_some_and(|view| view.cluster_state.is_aboard(view.node))
     }
 
     /// Passes an input without a reply to the state machine.

@@ -456,7 +456,5 @@ fn waits_for_stream_aboard(node: &NodeHandle, query: &Query) -> bool {
             wait: true,
             ..
         }
-    ) && node
-        .view()
-        .is_some_and(|view| view.cluster_state.is_aboard(view.node))
+    ) && node.is_aboard()
 }

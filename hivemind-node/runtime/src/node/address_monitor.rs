@@ -29,13 +29,6 @@ const MIN_FAILURES: u32 = 3;
 /// While this many members do not respond, no further ones are checked.
 const MAX_SILENT: usize = 8;
 
-/// What is known about the addresses of this machine.
-#[derive(Default)]
-struct OwnAddresses {
-    /// The machine had all of them since the start of the node.
-    seen: bool,
-}
-
 /// Which members a voter checks.
 struct MemberChecks {
     /// The position of the round robin over all members.
@@ -52,6 +45,10 @@ impl MemberChecks {
     /// Chooses the members of the next check.
     fn select(&mut self, view: &View) {
         let state = &view.cluster_state;
+        if !state.is_voter(view.node) {
+            self.failures.clear();
+            return;
+        }
         let is_checked = |node: &NodeId| {
             *node != view.node
                 && state.is_member(*node)
@@ -60,9 +57,8 @@ impl MemberChecks {
                 && !view.unreachable.contains(node)
                 && state.restarting_until(*node).is_none()
         };
-        self.failures
-            .retain(|node, _| state.is_voter(view.node) && is_checked(node));
-        if state.is_voter(view.node) && self.failures.len() < MAX_SILENT {
+        self.failures.retain(|node, _| is_checked(node));
+        if self.failures.len() < MAX_SILENT {
             let members = state.members();
             let next = members
                 .range((Excluded(self.last), Unbounded))
@@ -73,29 +69,27 @@ impl MemberChecks {
                 self.failures.entry(self.last).or_default();
             }
         }
-        if state.is_voter(view.node) {
-            // A round through a large cluster takes hours, and most wrong addresses are new.
-            let members = || state.members().values();
-            let known = self.known.get_or_insert_with(|| {
-                members()
-                    .map(|member| (member.node, member.addresses.clone()))
-                    .collect()
-            });
-            known.retain(|node, addresses| {
-                state
-                    .member(*node)
-                    .is_some_and(|member| member.addresses == *addresses)
-            });
-            self.verified.retain(|node| known.contains_key(node));
-            let new = members()
-                .filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
-            for member in new
-                .take(MAX_SILENT.saturating_sub(self.failures.len()))
-                .collect::<Vec<_>>()
-            {
-                known.insert(member.node, member.addresses.clone());
-                self.failures.entry(member.node).or_default();
-            }
+        // A round through a large cluster takes hours, and most wrong addresses are new.
+        let members = || state.members().values();
+        let known = self.known.get_or_insert_with(|| {
+            members()
+                .map(|member| (member.node, member.addresses.clone()))
+                .collect()
+        });
+        known.retain(|node, addresses| {
+            state
+                .member(*node)
+                .is_some_and(|member| member.addresses == *addresses)
+        });
+        self.verified.retain(|node| known.contains_key(node));
+        let new = members()
+            .filter(|member| !known.contains_key(&member.node) && is_checked(&member.node));
+        for member in new
+            .take(MAX_SILENT.saturating_sub(self.failures.len()))
+            .collect::<Vec<_>>()
+        {
+            known.insert(member.node, member.addresses.clone());
+            self.failures.entry(member.node).or_default();
         }
     }
 }
@@ -106,7 +100,8 @@ pub(super) struct AddressMonitor {
 
 impl AddressMonitor {
     pub(super) async fn run(&self) {
-        let mut own = OwnAddresses::default();
+        // Whether the machine has had all its addresses since the start of the node.
+        let mut had_all = false;
         let mut checks = MemberChecks {
             last: NodeId::NONE,
             failures: BTreeMap::new(),
@@ -114,23 +109,20 @@ impl AddressMonitor {
             verified: BTreeSet::new(),
         };
         loop {
-            tokio::select! {
-                () = sleep(CHECK_INTERVAL) => {}
-                _ = self.handle.stopped() => return,
-            }
+            sleep(CHECK_INTERVAL).await;
             let Some(view) = self.handle.view() else {
                 continue;
             };
-            self.check_own_addresses(&mut own, &view).await;
+            self.check_own_addresses(&mut had_all, &view).await;
             checks.select(&view);
             let problems = self.check_members(&mut checks, &view).await;
             self.handle.problems.report("addresses", problems);
         }
     }
 
-    async fn check_own_addresses(&self, own: &mut OwnAddresses, view: &View) {
+    async fn check_own_addresses(&self, had_all: &mut bool, view: &View) {
         if let Some(member) = view.member(view.node) {
-            let lost = self.lost_address(own, &member.addresses).await;
+            let lost = self.lost_address(had_all, &member.addresses).await;
             let problem = lost.map(|ip| {
                 format!(
                     "this machine does not have the address {ip}, at which the other \
@@ -140,11 +132,8 @@ impl AddressMonitor {
                          restart the daemon"
                 )
             });
-            self.handle.problems.set(
-                ProblemKind::Unreachable,
-                "unreachable",
-                problem.into_iter().collect(),
-            );
+            self.handle
+                .set_problems_of("unreachable", ProblemKind::Unreachable, problem);
         }
     }
 
@@ -187,15 +176,11 @@ impl AddressMonitor {
     /// The first advertised address that this machine has lost. Private addresses can be translated
     /// on the way too (NAT), so an address that the machine never had counts only if nobody can
     /// reach it there.
-    async fn lost_address(
-        &self,
-        own: &mut OwnAddresses,
-        addresses: &[SocketAddr],
-    ) -> Option<IpAddr> {
+    async fn lost_address(&self, had_all: &mut bool, addresses: &[SocketAddr]) -> Option<IpAddr> {
         let missing = addresses
             .iter()
             .find(|address| is_private(address.ip()) && !is_local_address(address.ip()));
-        own.seen |= !addresses.is_empty() && missing.is_none();
+        *had_all |= !addresses.is_empty() && missing.is_none();
         let missing = missing?;
         let is_reached = async || {
             self.handle.status().transport.accepted > 0
@@ -203,7 +188,7 @@ impl AddressMonitor {
                     .answers(&[*missing], self.handle.identity().public())
                     .await
         };
-        (own.seen || !is_reached().await).then_some(missing.ip())
+        (*had_all || !is_reached().await).then_some(missing.ip())
     }
 
     /// Whether the member with this key responds at one of the addresses.

@@ -14,7 +14,6 @@ use hivemind_pki::{
 use thiserror::Error;
 
 use crate::NodeHandle;
-use crate::enroll::ca_key_store::CaKeyStore;
 
 /// Why no new CA was announced. Nothing changed unless the variant says so.
 #[derive(Debug, Error)]
@@ -72,7 +71,9 @@ impl NodeHandle {
             Some(unannounced) => unannounced,
             None => {
                 let next = Arc::new(current.successor()?);
-                store_next(ca_keys.clone(), next.clone()).await?;
+                // The key reaches the disk before the announcement, so that it cannot be lost.
+                let stored = Arc::clone(&next);
+                ca_keys.change(move |keys| keys.set_next(stored)).await?;
                 next
             }
         };
@@ -133,15 +134,4 @@ fn announce_command(
         present: CertificateBytes::new(current.certificate())?,
         next,
     })
-}
-
-/// Writes the new CA's key to disk. This happens before the announcement, so that the key cannot be
-/// lost.
-async fn store_next(
-    ca_keys: Arc<CaKeyStore>,
-    next: Arc<CertificateAuthority>,
-) -> Result<(), CertificateFileError> {
-    tokio::task::spawn_blocking(move || ca_keys.set_next(next))
-        .await
-        .expect("writing files does not panic and is not aborted")
 }

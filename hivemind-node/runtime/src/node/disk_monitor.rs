@@ -37,10 +37,7 @@ impl DiskMonitor {
             if !self.record_files.all().is_empty() {
                 log_transfers(&self.node).await;
             }
-            tokio::select! {
-                () = sleep(INTERVAL) => {}
-                _ = self.node.stopped() => return,
-            }
+            sleep(INTERVAL).await;
         }
     }
 

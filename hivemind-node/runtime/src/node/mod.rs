@@ -23,7 +23,6 @@ use std::net::SocketAddr;
 use std::ops::Deref;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{NodeName, PublicKey};
 use hivemind_core::view::View;
@@ -120,7 +119,7 @@ impl Node {
 
     /// Whether the node was admitted by an [ephemeral token](NodeHandle::create_ephemeral_token).
     pub fn is_ephemeral(&self) -> bool {
-        self.handle.is_ephemeral.load(Ordering::Relaxed)
+        self.handle.is_ephemeral
     }
 
     /// The node's public key, which never changes.
@@ -153,9 +152,18 @@ impl Node {
         reason
     }
 
-    /// Spawns a task of this node. See [`TaskTracker::supervise`].
+    /// Spawns a task that is cancelled when this node has stopped. See [`TaskTracker::supervise`].
     fn supervise<S: Send + 'static>(&self, job: &str, state: S, run: fn(&mut S) -> TaskRun<'_>) {
-        self.tasks.supervise(&self.handle, job, state, run);
+        let state = (self.handle.clone(), state, run);
+        self.tasks
+            .supervise(&self.handle, job, state, |(node, state, run)| {
+                Box::pin(async move {
+                    tokio::select! {
+                        () = (*run)(state) => {}
+                        _ = node.stopped() => {}
+                    }
+                })
+            });
     }
 }
 

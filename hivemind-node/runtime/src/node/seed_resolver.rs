@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hivemind_base::supervisor::Backoff;
 use hivemind_core::ids::NodeName;
-use hivemind_core::machine::{Phase, Status};
+use hivemind_core::machine::{MachineInput, Phase, Status};
 
 use crate::NodeHandle;
 use crate::seeds::{Seed, resolve_concurrently};
@@ -45,14 +45,6 @@ impl SeedResolver {
     }
 
     pub(crate) async fn run(&mut self) {
-        let handle = self.handle.clone();
-        tokio::select! {
-            _ = handle.stopped() => {}
-            () = self.resolve_periodically() => {}
-        }
-    }
-
-    async fn resolve_periodically(&mut self) {
         let mut intervals = INTERVALS;
         loop {
             if !self.is_searching() {
@@ -123,7 +115,9 @@ impl SeedResolver {
                 addresses.push(*address);
             }
         }
-        self.handle.set_seeds(addresses).await;
+        self.handle
+            .send_input(MachineInput::SeedsChanged { addresses })
+            .await;
     }
 }
 

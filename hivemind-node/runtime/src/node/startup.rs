@@ -9,12 +9,10 @@ use hivemind_base::supervisor::TaskTracker;
 use hivemind_core::ids::{NodeName, SectionKind};
 use hivemind_core::machine::MachineInput;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::rng::Rng;
 use hivemind_core::role::{
     AnyApply, InstalledRole, MetricsReader, PublishSectionsError, Publisher, RoleContext,
 };
 use hivemind_core::{Source, SourceState};
-use hivemind_pki::NodeIdentity;
 use hivemind_sections::catalog::ChangeRequest;
 use hivemind_sections::{RemoteServices, ServiceRegistry};
 use hivemind_transport::{Inbox, Transport};
@@ -202,6 +200,7 @@ pub(super) struct NodeParts {
     pub(super) folder: Option<PathBuf>,
     pub(super) ca_keys: Option<Arc<CaKeyStore>>,
     pub(super) seeds: Arc<[Seed]>,
+    pub(super) is_ephemeral: bool,
 }
 
 /// Spawns the driver, on `protocol_runtime` if there is one, the reconcilers, and the tasks that
@@ -248,7 +247,7 @@ pub(super) fn spawn_node(
         reports: outputs.reports.subscriber(),
         transport: transport.clone(),
         clock: driver.clock(),
-        is_ephemeral: Arc::default(),
+        is_ephemeral: parts.is_ephemeral,
         disk_budget: driver.disk_budget(),
         measurements: driver.measurements(),
         problems: roles.problems,
@@ -465,81 +464,41 @@ pub(super) fn spawn_own_services_report(node: &Node) {
     );
 }
 
-/// What the certificate tasks need.
-pub(super) struct CertificateTasks {
-    pub(super) name: NodeName,
-    pub(super) identity: NodeIdentity,
-    pub(super) ca_keys: Arc<CaKeyStore>,
-    pub(super) folder: Option<PathBuf>,
-    pub(super) seeds: Vec<Seed>,
-    pub(super) rng_seed: u64,
-    pub(super) certify_addresses: bool,
-}
-
 /// Spawns the tasks that serve enrollments, sync the CA keys between voters, and renew the node's
 /// certificate.
-pub(super) fn spawn_certificate_tasks(node: &Node, parts: CertificateTasks) {
-    let CertificateTasks {
-        name,
-        identity,
-        ca_keys,
-        folder,
-        seeds,
-        rng_seed,
-        certify_addresses,
-    } = parts;
-    let handle = &node.handle;
-    let transport = &node.transport;
-    let tasks = &node.tasks;
+pub(super) fn spawn_certificate_tasks(node: &Node, renewal: CertificateRenewal) {
     let server = RpcServer {
-        handle: handle.clone(),
-        ca_keys: ca_keys.clone(),
-        keys: identity.keys().clone(),
+        handle: node.handle.clone(),
+        ca_keys: renewal.ca_keys.clone(),
+        keys: renewal.identity.keys().clone(),
     };
     let state = (
         Arc::new(server),
-        transport.accept_enrollments(rpc_server::MAX_CONCURRENT_CONNECTIONS),
-        tasks.clone(),
+        node.transport
+            .accept_enrollments(rpc_server::MAX_CONCURRENT_CONNECTIONS),
+        node.tasks.clone(),
     );
-    tasks.supervise(
-        handle,
+    node.tasks.supervise(
+        &node.handle,
         "issues certificates",
         state,
         |(server, connections, tasks)| Box::pin(server.serve(connections, tasks)),
     );
-    if !ca_keys.is_external() {
+    if !renewal.ca_keys.is_external() {
         let sync = CaKeySync {
-            name: name.clone(),
-            ca_keys: ca_keys.clone(),
-            handle: handle.clone(),
+            name: renewal.name.clone(),
+            ca_keys: renewal.ca_keys.clone(),
+            handle: node.handle.clone(),
         };
-        tasks.supervise(handle, "synchronizes the CA key", sync, |sync| {
-            Box::pin(sync.run())
-        });
+        node.supervise("synchronizes the CA key", sync, |sync| Box::pin(sync.run()));
     }
-    tasks.supervise(
-        handle,
-        "checks the addresses of members",
-        AddressMonitor {
-            handle: handle.clone(),
-        },
-        |monitor| Box::pin(monitor.run()),
-    );
-    let handle = handle.clone();
-    let transport = transport.clone();
-    let rng = Rng::new(rng_seed);
-    let renewal = CertificateRenewal {
-        name,
-        identity,
-        ca_keys,
-        handle,
-        transport,
-        folder,
-        seeds,
-        rng,
-        certify_addresses,
+    let monitor = AddressMonitor {
+        handle: node.handle.clone(),
     };
-    tasks.supervise(&node.handle, "renews the certificate", renewal, |renewal| {
+    node.supervise("checks the addresses of members", monitor, |monitor| {
+        Box::pin(monitor.run())
+    });
+    node.supervise("renews the certificate", renewal, |renewal| {
         Box::pin(renewal.run())
     });
 }

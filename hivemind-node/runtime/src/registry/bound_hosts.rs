@@ -2,7 +2,6 @@
 //! rebooted, or has been down for too long. The entries of an ephemeral host follow when it is
 //! gone. The leader of the cluster does this.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use hivemind_api::registry::{Entry, EntryPath, TABLE};
@@ -51,10 +50,7 @@ pub(crate) async fn delete_bound_hosts(node: NodeHandle) {
                 .ok()
                 .map(|()| (state.clone(), Instant::now()));
         }
-        tokio::select! {
-            () = sleep(CHECK_INTERVAL) => {}
-            _ = node.stopped() => return,
-        }
+        sleep(CHECK_INTERVAL).await;
     }
 }
 
@@ -142,7 +138,7 @@ pub fn is_gone(view: &View, name: &NodeName) -> bool {
 /// is gone.
 pub fn tie_to_ephemeral_host(entry: &mut Entry, node: &NodeHandle) {
     let Some(view) = node.view() else { return };
-    if !node.is_ephemeral.load(Ordering::Relaxed) {
+    if !node.is_ephemeral {
         return;
     }
     if let Some(own) = view.member(view.node).filter(|own| runs_on(entry, own)) {

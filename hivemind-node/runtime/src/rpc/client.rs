@@ -17,7 +17,7 @@ use hivemind_transport::{
     peer_public_key, round_trip,
 };
 use quinn::crypto::rustls::QuicClientConfig;
-use quinn::{ClientConfig, Connection, Endpoint, TransportConfig, VarInt};
+use quinn::{ClientConfig, Connection, ConnectionError, Endpoint, TransportConfig, VarInt};
 use rustls::CertificateError;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::crypto::ring::default_provider;
@@ -33,7 +33,7 @@ use super::protocol::{
 use super::server_failure::ServerFailure;
 
 /// Maximum time to get a decision, over all servers. Long enough for a few leader elections.
-pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum time until the first response from a server, whose round trip is still unknown.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(3_500);
 /// Maximum time to wait for a response. The Raft group gives up a proposal after 5 s.
@@ -179,9 +179,8 @@ impl RpcClient {
         &self,
         addresses: &[SocketAddr],
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
-        timeout: Duration,
     ) -> Result<(EnrollmentResponse, VerifiedServer), EnrollError> {
-        let deadline = Instant::now() + timeout;
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
         let mut servers: BTreeSet<SocketAddr> = addresses.iter().copied().collect();
         let mut pending: VecDeque<SocketAddr> = addresses.iter().copied().collect();
         let mut results = BTreeMap::new();
@@ -260,16 +259,16 @@ impl RpcClient {
         second: &[SocketAddr],
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
     ) -> Result<(EnrollmentResponse, VerifiedServer), EnrollError> {
-        let mut from_first = pin!(self.request(first, &create_request, REQUEST_TIMEOUT));
+        let mut from_first = pin!(self.request(first, &create_request));
         if second.is_empty() {
             return from_first.await;
         }
         if first.is_empty() {
-            return self.request(second, &create_request, REQUEST_TIMEOUT).await;
+            return self.request(second, &create_request).await;
         }
         let mut from_second = pin!(async {
             tokio::time::sleep(HEAD_START).await;
-            self.request(second, &create_request, REQUEST_TIMEOUT).await
+            self.request(second, &create_request).await
         });
         let (earlier, has_first_ended) = tokio::select! {
             result = &mut from_first => (result, true),
@@ -324,36 +323,18 @@ impl RpcClient {
         address: SocketAddr,
         request: &EnrollmentRequest,
     ) -> Option<EnrollmentResponse> {
-        self.try_ask(address, request).await.ok()
+        let (response, _) = self.call(address, |_| request.clone()).await.ok()?;
+        Some(response)
     }
 
-    /// Like [`ask`](Self::ask), with the cause of a failure.
-    pub(crate) async fn try_ask(
-        &self,
-        address: SocketAddr,
-        request: &EnrollmentRequest,
-    ) -> Result<EnrollmentResponse, Cause> {
-        let exchange = self.request_from(address, CONNECT_TIMEOUT, |_| request.clone());
-        Ok(exchange.await?.0)
-    }
-
-    /// Whether a server says that it belongs to this cluster, and hears a leader.
-    pub(crate) async fn hears_leader(&self, address: SocketAddr, cluster: ClusterId) -> bool {
-        let answer = self
-            .request_from(address, CONNECT_TIMEOUT, |_| EnrollmentRequest::Status)
-            .await;
-        matches!(answer, Ok((EnrollmentResponse::Status(status), server)) if server.cluster == cluster && status.has_leader)
-    }
-
-    /// Sends a request to one server, and ignores the result.
-    pub(crate) async fn tell(
+    /// Sends a request to one server. Also returns that server, or the cause of a failure.
+    pub(crate) async fn call(
         &self,
         address: SocketAddr,
         create_request: impl Fn(&VerifiedServer) -> EnrollmentRequest,
-    ) {
-        let _result = self
-            .request_from(address, CONNECT_TIMEOUT, create_request)
-            .await;
+    ) -> Result<(EnrollmentResponse, VerifiedServer), Cause> {
+        self.request_from(address, CONNECT_TIMEOUT, create_request)
+            .await
     }
 
     /// Connects to the member with this key.
@@ -371,15 +352,6 @@ impl RpcClient {
         Ok(connection)
     }
 
-    /// Asks one member for the addresses at which the cluster reaches this node. `None` if it does
-    /// not respond.
-    pub(crate) async fn own_addresses(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
-        match self.ask(address, &EnrollmentRequest::OwnAddresses).await? {
-            EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
-            _ => None,
-        }
-    }
-
     /// Waits up to `connect_timeout` for the first response. The time that this takes sets the
     /// limit for the rest of the handshake.
     async fn connect(
@@ -392,25 +364,22 @@ impl RpcClient {
             .endpoint
             .connect_with(config.clone(), address, "hivemind")?;
         let started = Instant::now();
-        let connected = match timeout(connect_timeout, connecting.handshake_data())
-            .await
-            .map(|answer| answer.map(drop))
-        {
-            Ok(Ok(())) => Ok(connecting),
-            Ok(Err(error)) => Err(error),
-            Err(_elapsed) => return Err(Cause::ConnectTimeout),
+        let refused = |error: ConnectionError| {
+            if is_other_ca_error(&error) {
+                Cause::OtherCa
+            } else {
+                Cause::Refused(error)
+            }
         };
-        match timeout(
-            extended_timeout(CONNECT_TIMEOUT, started.elapsed()),
-            async { connected?.await },
-        )
-        .await
-        {
-            Err(_elapsed) => Err(Cause::HandshakeTimeout),
-            Ok(Err(error)) if is_other_ca_error(&error) => Err(Cause::OtherCa),
-            Ok(Err(error)) => Err(Cause::Refused(error)),
-            Ok(Ok(connection)) => Ok(connection),
-        }
+        timeout(connect_timeout, connecting.handshake_data())
+            .await
+            .map_err(|_elapsed| Cause::ConnectTimeout)?
+            .map_err(refused)?;
+        let limit = extended_timeout(CONNECT_TIMEOUT, started.elapsed());
+        timeout(limit, connecting)
+            .await
+            .map_err(|_elapsed| Cause::HandshakeTimeout)?
+            .map_err(refused)
     }
 
     async fn request_from(

@@ -8,6 +8,7 @@ use std::time::Duration;
 use hivemind_core::ids::{ClusterId, PublicKey};
 use hivemind_pki::{CertificateAuthority, NodeIdentity};
 use rustls::pki_types::CertificateDer;
+use tokio::task::JoinSet;
 
 use super::client::{ExpectedCa, RpcClient};
 use super::enroll_error::EnrollError;
@@ -38,26 +39,31 @@ pub(crate) async fn find_other_cluster(
     authority: &CertificateAuthority,
     addresses: Vec<SocketAddr>,
 ) -> Option<SocketAddr> {
-    let client = Arc::new(
-        RpcClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint()))
-            .ok()?
-            .for_short_waits(),
-    );
-    let mut requests = tokio::task::JoinSet::new();
-    for address in addresses {
-        let client = Arc::clone(&client);
-        // Not supervised: it ends with this function.
-        requests.spawn(async move {
-            let result = client.check_reachable(address).await;
-            matches!(result, Err(ServerFailure::OtherCluster)).then_some(address)
-        });
-    }
-    while let Some(answer) = requests.join_next().await {
-        if let Ok(Some(address)) = answer {
-            return Some(address);
+    let client = RpcClient::anonymous(ExpectedCa::Fingerprint(authority.fingerprint())).ok()?;
+    let check = |client: Arc<RpcClient>, address: SocketAddr| async move {
+        let result = client.check_reachable(address).await;
+        matches!(result, Err(ServerFailure::OtherCluster)).then_some(address)
+    };
+    first_result(call_each(client.for_short_waits(), addresses, check)).await
+}
+
+/// Starts one call for each address. Dropping the set ends them.
+fn call_each<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+    client: RpcClient,
+    addresses: impl IntoIterator<Item = SocketAddr>,
+    call: impl Fn(Arc<RpcClient>, SocketAddr) -> F,
+) -> JoinSet<T> {
+    let client = Arc::new(client);
+    let start = |address| call(Arc::clone(&client), address);
+    addresses.into_iter().map(start).collect()
+}
+
+async fn first_result<T: 'static>(mut calls: JoinSet<Option<T>>) -> Option<T> {
+    loop {
+        if let Ok(Some(result)) = calls.join_next().await? {
+            return Some(result);
         }
     }
-    None
 }
 
 /// Whether the member with this key responds at an address. The timeout grows with `round_trip`.
@@ -101,24 +107,15 @@ pub(crate) async fn own_addresses_aboard(
 }
 
 async fn ask_for_own_addresses(client: RpcClient, members: Vec<SocketAddr>) -> Vec<SocketAddr> {
-    let client = Arc::new(client);
-    let mut requests = tokio::task::JoinSet::new();
-    for member in members {
-        let client = client.clone();
-        // Not supervised: this function waits for the result.
-        requests.spawn(async move { client.own_addresses(member).await });
-    }
-    let first = async {
-        while let Some(answer) = requests.join_next().await {
-            if let Ok(Some(addresses)) = answer {
-                return addresses;
-            }
+    let ask = |client: Arc<RpcClient>, member: SocketAddr| async move {
+        match client.ask(member, &EnrollmentRequest::OwnAddresses).await? {
+            EnrollmentResponse::OwnAddresses(addresses) => Some(addresses),
+            _ => None,
         }
-        Vec::new()
     };
-    tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first)
-        .await
-        .unwrap_or_default()
+    let first = first_result(call_each(client, members, ask));
+    let found = tokio::time::timeout(OWN_ADDRESSES_TIMEOUT, first).await;
+    found.ok().flatten().unwrap_or_default()
 }
 
 /// Asks the members at these addresses, all at once, whether the cluster works. `roots` are the CAs
@@ -144,14 +141,10 @@ pub(super) async fn ask_all(
     addresses: impl IntoIterator<Item = SocketAddr>,
     request: EnrollmentRequest,
 ) -> Vec<(SocketAddr, EnrollmentResponse)> {
-    let client = Arc::new(client);
-    let mut requests = tokio::task::JoinSet::new();
-    for address in addresses {
-        let client = client.clone();
+    let requests = call_each(client, addresses, |client, address| {
         let request = request.clone();
-        // Not supervised: this function waits for the result.
-        requests.spawn(async move { Some((address, client.ask(address, &request).await?)) });
-    }
+        async move { Some((address, client.ask(address, &request).await?)) }
+    });
     requests.join_all().await.into_iter().flatten().collect()
 }
 
@@ -164,17 +157,13 @@ pub async fn find_working_member(
     cluster: ClusterId,
     addresses: BTreeSet<SocketAddr>,
 ) -> Result<Option<SocketAddr>, EnrollError> {
-    let client = Arc::new(RpcClient::anonymous(ExpectedCa::Any)?);
-    let mut requests = tokio::task::JoinSet::new();
-    for address in addresses {
-        let client = Arc::clone(&client);
-        // Not supervised: this function waits for the result.
-        requests.spawn(async move {
-            client
-                .hears_leader(address, cluster)
-                .await
-                .then_some(address)
-        });
-    }
+    let client = RpcClient::anonymous(ExpectedCa::Any)?;
+    let requests = call_each(client, addresses, |client, address| async move {
+        let answer = client.call(address, |_| EnrollmentRequest::Status).await;
+        let Ok((EnrollmentResponse::Status(status), server)) = answer else {
+            return None;
+        };
+        (server.cluster == cluster && status.has_leader).then_some(address)
+    });
     Ok(requests.join_all().await.into_iter().flatten().next())
 }

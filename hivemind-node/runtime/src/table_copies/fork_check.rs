@@ -48,10 +48,7 @@ impl ForkCheck {
         filter: &SubjectFilter,
         position: Revision,
     ) {
-        let is_aboard = self
-            .node
-            .view()
-            .is_some_and(|view| view.cluster_state.is_aboard(view.node));
+        let is_aboard = self.node.is_aboard();
         let is_due = self.had_outage || (!is_aboard && self.checked_at.elapsed() >= INTERVAL);
         if self.is_proven || !is_due {
             return;

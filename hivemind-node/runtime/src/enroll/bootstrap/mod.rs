@@ -28,7 +28,7 @@ pub(crate) use self::record::Promise;
 use self::seed_link::{Round, SeedClient};
 use super::ca_key_store::CaKeyStore;
 use super::{EnrollError, FirstVoters, JoinToken, has_certificate, save_certificate};
-use crate::rpc::client::{REQUEST_TIMEOUT, RpcClient};
+use crate::rpc::client::RpcClient;
 use crate::rpc::protocol::EnrollmentRequest;
 use crate::seeds::{Seed, resolve_all};
 
@@ -189,7 +189,7 @@ impl Candidate<'_> {
             request: request.clone(),
         };
         let client = RpcClient::anonymous(self.token.expected_ca())?;
-        let (response, server) = client.request(&[member], renew, REQUEST_TIMEOUT).await?;
+        let (response, server) = client.request(&[member], renew).await?;
         let addresses = vec![server.address];
         match super::check_response(response, server, Arc::clone(self.keys), self.name) {
             Ok((identity, keys)) => {

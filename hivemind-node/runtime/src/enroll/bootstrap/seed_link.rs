@@ -56,8 +56,9 @@ impl SeedClient {
             let client = Arc::clone(self);
             // Not supervised: it ends with this function.
             requests.spawn(async move {
-                let request = EnrollmentRequest::SeedStatus;
-                let exchange = client.holder.try_ask(address, &request);
+                let exchange = client
+                    .holder
+                    .call(address, |_| EnrollmentRequest::SeedStatus);
                 (address, within(EXCHANGE_TIMEOUT, exchange).await)
             });
         }
@@ -65,7 +66,7 @@ impl SeedClient {
         let mut strangers = BTreeSet::new();
         while let Some(ended) = requests.join_next().await {
             match ended.expect("a request neither panics nor is aborted") {
-                (address, Ok(EnrollmentResponse::SeedStatus(status))) => {
+                (address, Ok((EnrollmentResponse::SeedStatus(status), _))) => {
                     statuses.insert(address, status);
                 }
                 // One at a time, because members limit the connections from one address.

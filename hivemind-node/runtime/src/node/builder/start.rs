@@ -13,10 +13,10 @@ use std::mem;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use hivemind_core::ids::{ClusterId, NodeId, NodeName, PublicKey};
 use hivemind_core::machine::{ClusterBootstrap, StartError, Startup};
+use hivemind_core::rng::Rng;
 use hivemind_core::role::InstalledRole;
 use hivemind_core::storage::RecoveredState;
 use hivemind_core::wire::access::{AdmissionPolicy, FirstAdmissions};
@@ -33,6 +33,7 @@ use tokio::runtime::Handle;
 use super::{InvalidName, NodeBuilder};
 use crate::announcements::Announcements;
 use crate::driver::{Driver, DriverError};
+use crate::enroll::CertificateRenewal;
 use crate::enroll::bootstrap::Promise;
 use crate::enroll::ca_key_store::CaKeyStore;
 use crate::event_queue::EventQueue;
@@ -53,9 +54,9 @@ use crate::node::service_registration::{
     OfferedServices, Publisher, mark_as_ephemeral, moved_host_section,
 };
 use crate::node::startup::{
-    CertificateTasks, NodeParts, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor,
-    spawn_node, spawn_own_services_report, spawn_port_prober, spawn_registry_tasks,
-    spawn_seed_resolver, spawn_transfer_monitor,
+    NodeParts, StartedRoles, spawn_certificate_tasks, spawn_copy_monitor, spawn_node,
+    spawn_own_services_report, spawn_port_prober, spawn_registry_tasks, spawn_seed_resolver,
+    spawn_transfer_monitor,
 };
 use crate::route_uses;
 use crate::rpc::member_checks::{own_addresses, own_addresses_aboard};
@@ -137,7 +138,8 @@ impl NodeBuilder {
         }
         self.spawn_data_tasks(&node, &profile).await;
         if let Some(ca_keys) = profile.ca_keys {
-            let tasks = CertificateTasks {
+            let renewal = CertificateRenewal {
+                handle: node.handle.clone(),
                 name: profile.name,
                 identity: profile.identity,
                 folder: if ca_keys.is_persistent() {
@@ -147,10 +149,10 @@ impl NodeBuilder {
                 },
                 ca_keys,
                 seeds: self.seeds,
-                rng_seed: u64::from_be_bytes(random_bytes()),
+                rng: Rng::new(u64::from_be_bytes(random_bytes())),
                 certify_addresses: self.certify_addresses,
             };
-            spawn_certificate_tasks(&node, tasks);
+            spawn_certificate_tasks(&node, renewal);
         }
 
         if let Some(sections) = publication {
@@ -414,11 +416,9 @@ impl NodeBuilder {
             folder: profile.folder.clone(),
             ca_keys: profile.ca_keys.clone(),
             seeds: self.seeds.clone().into(),
+            is_ephemeral: profile.is_ephemeral,
         };
         let node = spawn_node(driver, parts, self.protocol_runtime.as_ref());
-        node.handle
-            .is_ephemeral
-            .store(profile.is_ephemeral, Ordering::Relaxed);
         Ok((node, addresses))
     }
 

@@ -97,7 +97,8 @@ impl ServiceDiscovery {
             let changes = registered.update(&copy, &copy.changed_since(&last), &view);
             last = copy;
             if !changes.is_empty() {
-                node.set_registered(changes).await;
+                node.send_input(MachineInput::Registered { hosts: changes })
+                    .await;
                 has_news = true;
             }
             // The entries go first, because this report can complete the view.
