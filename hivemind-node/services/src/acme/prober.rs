@@ -30,79 +30,67 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(60);
 /// The most probes at a time. The others wait in turn.
 static PROBES: Semaphore = Semaphore::const_new(64);
 
-pub(crate) struct Prober {
-    node: NodeHandle,
-    /// The name of this proxy.
-    proxy: String,
-    tables: watch::Receiver<Table>,
+/// `proxy` is the name of this proxy.
+pub(crate) async fn run(
+    node: &NodeHandle,
+    proxy: &str,
+    mut tables: watch::Receiver<Table>,
+) -> Infallible {
+    let store = Store::new(node);
+    // The task of a name lasts for its interval.
+    let mut tasks = JoinSet::new();
+    let mut running = BTreeSet::new();
+    loop {
+        let table = tables.borrow_and_update().clone();
+        for (name, interval) in awaited_names(node, proxy, &table) {
+            if let Some(thumbprint) = table.thumbprint().cloned()
+                && running.insert(name.clone())
+            {
+                let store = store.clone();
+                // Not supervised: this function passes its panic on.
+                tasks.spawn(async move {
+                    let end = Instant::now() + interval;
+                    if let Err(error) = probe(&store, &name, &thumbprint).await {
+                        tracing::debug!(name, %error, "cannot end the pause of a name");
+                    }
+                    sleep_until(end).await;
+                    name
+                });
+            }
+        }
+        if running.is_empty() {
+            let changed = tables.changed().await;
+            changed.expect("the follower runs as long as the prober");
+        }
+        sleep(TICK).await;
+        while let Some(ended) = tasks.try_join_next() {
+            running.remove(&ended.expect("a probe is not cancelled, and does not panic"));
+        }
+    }
 }
 
-impl Prober {
-    pub(crate) fn new(node: NodeHandle, proxy: String, tables: watch::Receiver<Table>) -> Self {
-        Prober {
-            node,
-            proxy,
-            tables,
+/// The names of this proxy that wait for the probe, each with its interval.
+fn awaited_names(node: &NodeHandle, proxy: &str, table: &Table) -> Vec<(String, Duration)> {
+    let now = now();
+    let view = node.view();
+    let all_count_restarts = view.is_some_and(|view| view.cluster_state.has_feature(V0_2_0));
+    let mut names = Vec::new();
+    for name in table.demanded_names(|other| other == proxy) {
+        let Some(Stored { value: record, .. }) = table.names.get(name) else {
+            continue;
+        };
+        // A proxy of version 0.1.5 drops the fields that limit the restarts.
+        let is_awaited = record.failure.as_ref().is_some_and(|failure| {
+            failure.awaits_probe(now) && (all_count_restarts || !failure.refused_at.is_empty())
+        });
+        if is_awaited && why_not_ordered(name, &table.settings().domains).is_none() {
+            let is_valid = (record.issued.as_ref()).is_some_and(|one| now < one.not_after)
+                && !table.settings().has_staging_certificate(record);
+            let interval = if is_valid { RENEWAL_INTERVAL } else { INTERVAL };
+            names.push((name.clone(), interval));
         }
     }
-
-    pub(crate) async fn run(mut self) -> Infallible {
-        let store = Store::new(&self.node);
-        // The task of a name lasts for its interval.
-        let mut tasks = JoinSet::new();
-        let mut running = BTreeSet::new();
-        loop {
-            let table = self.tables.borrow_and_update().clone();
-            for (name, interval) in self.awaited_names(&table) {
-                if let Some(thumbprint) = table.thumbprint().cloned()
-                    && running.insert(name.clone())
-                {
-                    let store = store.clone();
-                    // Not supervised: this function passes its panic on.
-                    tasks.spawn(async move {
-                        let end = Instant::now() + interval;
-                        if let Err(error) = probe(&store, &name, &thumbprint).await {
-                            tracing::debug!(name, %error, "cannot end the pause of a name");
-                        }
-                        sleep_until(end).await;
-                        name
-                    });
-                }
-            }
-            if running.is_empty() {
-                let changed = self.tables.changed().await;
-                changed.expect("the follower runs as long as the prober");
-            }
-            sleep(TICK).await;
-            while let Some(ended) = tasks.try_join_next() {
-                running.remove(&ended.expect("a probe is not cancelled, and does not panic"));
-            }
-        }
-    }
-
-    /// The names of this proxy that wait for the probe, each with its interval.
-    fn awaited_names(&self, table: &Table) -> Vec<(String, Duration)> {
-        let now = now();
-        let view = self.node.view();
-        let all_count_restarts = view.is_some_and(|view| view.cluster_state.has_feature(V0_2_0));
-        let mut names = Vec::new();
-        for name in table.demanded_names(|proxy| proxy == self.proxy) {
-            let Some(Stored { value: record, .. }) = table.names.get(name) else {
-                continue;
-            };
-            // A proxy of version 0.1.5 drops the fields that limit the restarts.
-            let is_awaited = record.failure.as_ref().is_some_and(|failure| {
-                failure.awaits_probe(now) && (all_count_restarts || !failure.refused_at.is_empty())
-            });
-            if is_awaited && why_not_ordered(name, &table.settings().domains).is_none() {
-                let is_valid = (record.issued.as_ref()).is_some_and(|one| now < one.not_after)
-                    && !table.settings().has_staging_certificate(record);
-                let interval = if is_valid { RENEWAL_INTERVAL } else { INTERVAL };
-                names.push((name.clone(), interval));
-            }
-        }
-        names
-    }
+    names
 }
 
 async fn probe(store: &Store, name: &str, thumbprint: &str) -> Result<(), ClientError> {

@@ -11,7 +11,7 @@ use tokio::time::sleep;
 
 use crate::acme::follower::Follower;
 use crate::acme::orderer::Orderer;
-use crate::acme::prober::Prober;
+use crate::acme::prober;
 use crate::acme::table::Table;
 
 /// Gets and renews the automatic certificates of a node, if that is a proxy. Dropping it stops it
@@ -69,12 +69,11 @@ async fn run_on_proxy(node: &NodeHandle) -> Infallible {
     let proxy = node.status().machine.name.to_string();
     let (sender, tables) = watch::channel(Table::default());
     let follower = Follower::new(node.clone(), proxy.clone(), role, sender);
-    let prober = Prober::new(node.clone(), proxy.clone(), tables.clone());
-    let orderer = Orderer::new(node.clone(), proxy, tables);
+    let orderer = Orderer::new(node.clone(), proxy.clone(), tables.clone());
     // Boxed, because their states are large, and most nodes are not proxies.
     tokio::select! {
         never = Box::pin(follower.run()) => never,
         never = Box::pin(orderer.run()) => never,
-        never = Box::pin(prober.run()) => never,
+        never = Box::pin(prober::run(node, &proxy, tables)) => never,
     }
 }

@@ -16,7 +16,7 @@ use hivemind_core::regions::{
     ConsumerConfig, Delivery, Record, Settlement, StreamName, SubjectFilter,
 };
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::NodeHandle;
+use hivemind_runtime::{NodeHandle, is_temporary};
 use ring::digest::{SHA256, digest};
 use tokio::time::{Instant, sleep};
 
@@ -168,12 +168,7 @@ impl Forwarder {
                     Vec::new()
                 }
                 // The node shows that itself.
-                Err(
-                    ClientError::Busy
-                    | ClientError::NotReady { .. }
-                    | ClientError::OutcomeUnknown
-                    | ClientError::Unavailable,
-                ) => {
+                Err(error) if is_temporary(&error) => {
                     sleep(PAUSE).await;
                     continue;
                 }

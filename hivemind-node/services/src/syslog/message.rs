@@ -114,16 +114,11 @@ impl SyslogMessage {
         received: Timestamp,
     ) -> Option<(Self, &'a str)> {
         let mut parts = text.strip_prefix("1 ")?.splitn(6, ' ');
-        let [sent, host, program, pid, id] = [(); 5].map(|()| {
-            parts
-                .next()
-                .map(|part| (!matches!(part, "-" | "")).then(|| part.to_owned()))
-        });
-        let sent = sent?;
-        let host = host?;
-        let program = program?;
-        let pid = pid?;
-        let id = id?;
+        let mut field = || {
+            let part = parts.next()?;
+            Some((!matches!(part, "-" | "")).then(|| part.to_owned()))
+        };
+        let [sent, host, program, pid, id] = [field()?, field()?, field()?, field()?, field()?];
         let rest = parts.next().unwrap_or_default();
         let sent = match sent {
             Some(sent) => Some(completed_time(&sent, received)?),

@@ -19,7 +19,7 @@ use hivemind_client::{ClientError, Consistency, Refusal, RegionClient};
 use hivemind_core::problem::ProblemKind;
 use hivemind_core::regions::{NewRecord, Record, Revision, Subject};
 use hivemind_core::wire::region::RegionName;
-use hivemind_runtime::{NodeHandle, max_chunk_size};
+use hivemind_runtime::{NodeHandle, is_temporary, max_chunk_size};
 use serde::Deserialize;
 use thiserror::Error;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
@@ -226,15 +226,10 @@ impl Sender {
 
     /// Shows what needs an operator. Without a majority of the voters, the node shows that itself.
     fn report(&self, error: Option<&SendError>) {
-        let is_temporary = |error: &&SendError| {
-            use ClientError::{Busy, NotReady, OutcomeUnknown, Unavailable};
-            matches!(
-                error,
-                SendError::Region(Busy | NotReady { .. } | OutcomeUnknown | Unavailable)
-            )
-        };
+        let is_lasting =
+            |error: &&SendError| !matches!(error, SendError::Region(error) if is_temporary(error));
         let domain = &self.domain;
-        let problem = error.filter(|error| !is_temporary(error)).map(|error| {
+        let problem = error.filter(is_lasting).map(|error| {
             format!("syslog messages of the domain {domain} wait on this host: {error}")
         });
         self.node.set_problems_of(
