@@ -25,6 +25,12 @@ pub(super) fn member_ref(view: &View, node: NodeId) -> MemberRef {
     }
 }
 
+/// The name of a member, or its id if this node does not know it.
+pub(super) fn member_name(view: &View, node: NodeId) -> String {
+    let MemberRef { id, name } = member_ref(view, node);
+    name.unwrap_or(id)
+}
+
 pub(super) fn credential_json(id: CredentialId, credential: &access::Credential) -> Credential {
     let right = credential.right.map(|right| match right {
         access::Right::Read => Right::Read,

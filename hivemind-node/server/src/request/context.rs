@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::response::Response;
 use hivemind_api::decode_body;
-use hivemind_api::model::ApiErrorKind;
+use hivemind_api::model::{ActionOutcome, ApiErrorKind};
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::Revision;
 use hivemind_core::time::Timestamp;
@@ -226,6 +226,15 @@ impl RequestContext {
             ApiError::outcome_unknown("the change was made, but the node has no view to report it")
         };
         self.app.handle.view().ok_or_else(no_view)
+    }
+
+    /// What the response to a successful change reports.
+    pub(crate) fn outcome(&self) -> ActionOutcome {
+        if self.options.dry_run {
+            ActionOutcome::DryRun
+        } else {
+            ActionOutcome::Committed
+        }
     }
 
     /// A JSON response that reflects `view`.

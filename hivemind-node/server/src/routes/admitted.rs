@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    Action, ActionOutcome, ActionResult, AdmittedHost, AdmittedHosts, EvictedToken, MemberRef,
-    MemberState, PermissionsBody, PermissionsResult, SiteBody, SiteResult,
+    Action, ActionResult, AdmittedHost, AdmittedHosts, EvictedToken, MemberRef, MemberState,
+    PermissionsBody, PermissionsResult, SiteBody, SiteResult,
 };
-use hivemind_core::ids::{NodeId, NodeName, PublicKey};
+use hivemind_core::ids::{NodeId, NodeName, Position, PublicKey};
 use hivemind_core::machine::Queries;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::{EnrolledKey, Label, NodePermissions, Right, RolePermissions};
@@ -22,7 +22,7 @@ use tokio::time::timeout_at;
 
 use super::changes::{
     MAY_BE_RETRIED, choose_site, commit, parse_grants, parse_site, unconfirmed_voters,
-    view_for_dry_run,
+    view_for_change, view_for_dry_run,
 };
 use super::lists::{ListQuery, page_of, query_as_voter};
 use super::members::{MEMBER_NAME, unknown_member};
@@ -33,7 +33,6 @@ use crate::conversions::state;
 use crate::operation::handler::WithQuery;
 use crate::operation::{Operation, PARTIAL_LIST_PROBLEMS, Responder, Route};
 use crate::request::context::{RequestContext, bad_body};
-use crate::request::response;
 
 /// The number of other hosts that an eviction names.
 const MAX_OTHER_HOSTS: usize = 100;
@@ -197,42 +196,25 @@ pub(super) async fn change(
     };
     let command = match action {
         Action::Evict => ControlOperation::RevokeEnrollment { key },
-        Action::Drain => ControlOperation::SetDrained {
+        Action::Drain | Action::Resume => ControlOperation::SetDrained {
             key,
-            is_drained: true,
+            is_drained: action == Action::Drain,
             reason,
-        },
-        Action::Resume => ControlOperation::SetDrained {
-            key,
-            is_drained: false,
-            reason: None,
         },
         Action::Leave | Action::AddVoter | Action::RemoveVoter => return Ok(None),
     };
-    let member = MemberRef {
-        id: NodeId::NONE.to_string(),
-        name: Some(name.to_string()),
-    };
-    let result = |outcome, position: String, token| {
-        let result = ActionResult {
-            action,
-            member: member.clone(),
-            outcome,
-            position,
-            token,
-        };
-        Ok(Some(response::with_view_headers(
-            &request.app,
-            view,
-            response::json(&result),
-        )))
+    let mut result = ActionResult {
+        action,
+        member: MemberRef {
+            id: NodeId::NONE.to_string(),
+            name: Some(name.to_string()),
+        },
+        outcome: request.outcome(),
+        position: view.cluster_state.position().to_string(),
+        token: None,
     };
     if request.options.dry_run {
-        return result(
-            ActionOutcome::DryRun,
-            view.cluster_state.position().to_string(),
-            None,
-        );
+        return request.respond(view, &result).map(Some);
     }
     let position = commit(
         request,
@@ -241,19 +223,14 @@ pub(super) async fn change(
     )
     .await?;
     tracing::info!(host = %name, %key, ?action, %position, "changed an admitted host over HTTP");
-    let token = match token {
-        Some(token) if action == Action::Evict => Some(
-            revoke_token(
-                request,
-                token,
-                other_hosts(&admitted, key, token),
-                keep_token,
-            )
-            .await,
-        ),
-        _ => None,
-    };
-    result(ActionOutcome::Committed, position.to_string(), token)
+    result.position = position.to_string();
+    if let Some(token) = token
+        && action == Action::Evict
+    {
+        let others = other_hosts(&admitted, key, token);
+        result.token = Some(revoke_token(request, token, others, keep_token).await);
+    }
+    request.respond(view, &result).map(Some)
 }
 
 /// What admits a host.
@@ -394,7 +371,7 @@ async fn fix_site(request: &RequestContext) -> Result<Response, ApiError> {
         key: find_host(request, &view, &name).await?.key,
         site,
     };
-    choose_site(request, &view, body.site, command).await
+    choose_site(request, view, body.site, command).await
 }
 
 async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError> {
@@ -404,11 +381,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
         voter,
         grants,
     } = request.body()?;
-    let view = if request.options.dry_run {
-        view_for_dry_run(request).await?
-    } else {
-        request.view()?
-    };
+    let view = view_for_change(request).await?;
     let EnrolledKey { key, info } = find_host(request, &view, &name).await?;
     let mut permissions = info.permissions;
     if let Some(roles) = roles {
@@ -418,14 +391,14 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
     if let Some(grants) = grants {
         permissions.grants = parse_grants(&grants)?;
     }
-    let result = |outcome, position: String, unconfirmed| PermissionsResult {
+    let result = |position: Position, unconfirmed| PermissionsResult {
         name: name.to_string(),
         roles: role_names(&permissions.roles),
         voter: permissions.voter,
         grants: permissions.grants.names(),
         unconfirmed,
-        outcome,
-        position,
+        outcome: request.outcome(),
+        position: position.to_string(),
     };
     if request.options.dry_run {
         if is_ephemeral(request, &view, &key).await {
@@ -433,14 +406,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             refuse_votes(permissions.voter, roles)
                 .map_err(|refusal| refusal_error(request, &refusal))?;
         }
-        return request.respond(
-            &view,
-            &result(
-                ActionOutcome::DryRun,
-                view.cluster_state.position().to_string(),
-                Vec::new(),
-            ),
-        );
+        return request.respond(&view, &result(view.cluster_state.position(), Vec::new()));
     }
     let command = ControlOperation::SetPermissions {
         key,
@@ -451,10 +417,7 @@ async fn set_permissions(request: &RequestContext) -> Result<Response, ApiError>
             tracing::info!(host = %name, roles = ?role_names(&permissions.roles), voter = permissions.voter, "changed over HTTP what a host may do");
             let view = request.view_after_change()?;
             let unconfirmed = unconfirmed_voters(request, &view).await;
-            request.respond(
-                &view,
-                &result(ActionOutcome::Committed, position.to_string(), unconfirmed),
-            )
+            request.respond(&view, &result(position, unconfirmed))
         }
         // The text is part of the replicated state, so all versions must produce the same.
         Ok(Outcome::Refused(Refusal::Invalid { reason })) => {

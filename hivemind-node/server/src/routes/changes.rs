@@ -17,6 +17,7 @@ use tokio::time::timeout_at;
 
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
+use crate::conversions::member_name;
 use crate::request::context::{RequestContext, bad_body};
 
 /// What to do if the outcome of creating or revoking something is unknown.
@@ -39,6 +40,22 @@ pub(super) async fn commit(
     }
 }
 
+/// Commits an idempotent command, and returns a view that shows it, and its position. A dry run
+/// gets those of `checked`, the view with which the caller has checked the command.
+pub(super) async fn apply(
+    request: &RequestContext,
+    checked: Arc<View>,
+    command: ControlOperation,
+) -> Result<(Arc<View>, Position), ApiError> {
+    if request.options.dry_run {
+        let position = checked.cluster_state.position();
+        return Ok((checked, position));
+    }
+    let position = commit(request, command, MAY_BE_RETRIED).await?;
+    request.app.handle.wait_until_visible(position).await;
+    Ok((request.view_after_change()?, position))
+}
+
 /// The schema of a created object, or of the result of a dry run.
 pub(super) fn created_or_dry_run<T: JsonSchema>(generator: &mut SchemaGenerator) -> Schema {
     let created = generator.subschema_for::<T>();
@@ -54,6 +71,15 @@ pub(super) async fn view_for_dry_run(request: &RequestContext) -> Result<Arc<Vie
         Ok(view)
     } else {
         Err(refusal_error(request, &Refusal::NotAVoter))
+    }
+}
+
+/// The view for the checks of a change. Only a dry run needs the latest committed state.
+pub(super) async fn view_for_change(request: &RequestContext) -> Result<Arc<View>, ApiError> {
+    if request.options.dry_run {
+        view_for_dry_run(request).await
+    } else {
+        request.view()
     }
 }
 
@@ -100,21 +126,20 @@ pub(super) async fn revoke(
         }
         _ => Vec::new(),
     };
-    revoke_result(request, id, ActionOutcome::Committed, position, unconfirmed)
+    revoke_result(request, id, position, unconfirmed)
 }
 
 /// The response to a revocation.
 pub(super) fn revoke_result(
     request: &RequestContext,
     id: String,
-    outcome: ActionOutcome,
     position: Position,
     unconfirmed: Vec<String>,
 ) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
     let body = RevokeResult {
         id,
-        outcome,
+        outcome: request.outcome(),
         position: position.to_string(),
         unconfirmed,
     };
@@ -129,31 +154,20 @@ pub(super) fn parse_site(text: Option<&str>) -> Result<Option<SiteName>, ApiErro
 /// Commits a command that chooses `site`, unless the request is a dry run. `checked` is the view with which the caller has checked it.
 pub(super) async fn choose_site(
     request: &RequestContext,
-    checked: &View,
+    checked: Arc<View>,
     site: Option<String>,
     command: ControlOperation,
 ) -> Result<Response, ApiError> {
-    if request.options.dry_run {
-        return request.respond(
-            checked,
-            &SiteResult {
-                site,
-                outcome: ActionOutcome::DryRun,
-                position: checked.cluster_state.position().to_string(),
-            },
-        );
+    let (view, position) = apply(request, checked, command).await?;
+    if !request.options.dry_run {
+        tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
     }
-    let position = commit(request, command, MAY_BE_RETRIED).await?;
-    request.app.handle.wait_until_visible(position).await;
-    tracing::info!(name = request.path_parameter(0), ?site, %position, "chose a site over HTTP");
-    request.respond(
-        &*request.view_after_change()?,
-        &SiteResult {
-            site,
-            outcome: ActionOutcome::Committed,
-            position: position.to_string(),
-        },
-    )
+    let body = SiteResult {
+        site,
+        outcome: request.outcome(),
+        position: position.to_string(),
+    };
+    request.respond(&view, &body)
 }
 
 /// Parses the grants of a request body.
@@ -178,10 +192,6 @@ pub(super) async fn unconfirmed_voters(request: &RequestContext, view: &View) ->
     .unwrap_or_default();
     missing
         .into_iter()
-        .map(|node| {
-            view.cluster_state
-                .member(node)
-                .map_or_else(|| node.to_string(), |member| member.name.to_string())
-        })
+        .map(|node| member_name(view, node))
         .collect()
 }

@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use super::members::{MEMBER_NAME, unknown_member};
 use super::refusal_error::refusal_error;
 use crate::api_error::ApiError;
-use crate::conversions::member_ref;
+use crate::conversions::{member_name, member_ref};
 use crate::operation::{LOOKUP_PROBLEMS, Operation, Route};
 use crate::request::context::RequestContext;
 use crate::state::AppState;
@@ -356,9 +356,7 @@ impl Survey {
     }
 
     fn name_of(&self, node: NodeId) -> String {
-        member_ref(&self.view, node)
-            .name
-            .unwrap_or_else(|| node.to_string())
+        member_name(&self.view, node)
     }
 
     fn report_of(&self, verdict: &Verdict) -> ComparisonReport {

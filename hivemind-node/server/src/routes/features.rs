@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, Feature, FeatureResult, Features};
+use hivemind_api::model::{Feature, FeatureResult, Features};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -170,7 +170,7 @@ async fn change(
     let feature = &named_feature(request)?;
     let command = command_for(feature.clone());
     let name = feature.to_string();
-    if request.options.dry_run {
+    let position = if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         let state = &view.cluster_state;
         let enables = matches!(command, ControlOperation::EnableFeature { .. })
@@ -183,59 +183,34 @@ async fn change(
             feature: feature.clone(),
             members,
         });
-        return match state.hold_conflict(&command).or(unsupported) {
-            Some(refusal) => Err(refusal_error(request, &refusal)),
-            None => result(
-                request,
-                name,
-                ActionOutcome::DryRun,
-                state.position().to_string(),
-            ),
-        };
-    }
-    match timeout_at(request.deadline, request.app.handle.propose(command)).await {
-        Ok(Outcome::Committed { position }) => {
-            // The client may list the features next.
-            request.app.handle.wait_until_visible(position).await;
-            tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
-            result(
-                request,
-                name,
-                ActionOutcome::Committed,
-                position.to_string(),
-            )
+        if let Some(refusal) = state.hold_conflict(&command).or(unsupported) {
+            return Err(refusal_error(request, &refusal));
         }
-        // There was no hold to release.
-        Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => result(
-            request,
-            name,
-            ActionOutcome::Committed,
-            request
-                .view_after_change()?
-                .cluster_state
-                .position()
-                .to_string(),
-        ),
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(ApiError::outcome_unknown(
-            "the outcome is unknown; list the features with `consistency=linearizable` before you try again",
-        )),
-    }
-}
-
-fn result(
-    request: &RequestContext,
-    feature: String,
-    outcome: ActionOutcome,
-    position: String,
-) -> Result<Response, ApiError> {
-    let view = request.view_after_change()?;
-    request.respond(
-        &view,
-        &FeatureResult {
-            feature,
-            outcome,
-            position,
-        },
-    )
+        state.position()
+    } else {
+        match timeout_at(request.deadline, request.app.handle.propose(command)).await {
+            Ok(Outcome::Committed { position }) => {
+                // The client may list the features next.
+                request.app.handle.wait_until_visible(position).await;
+                tracing::info!(feature = name, action, %position, "changed a feature over HTTP");
+                position
+            }
+            // There was no hold to release.
+            Ok(Outcome::Refused(Refusal::NoSuchCredential { .. })) => {
+                request.view_after_change()?.cluster_state.position()
+            }
+            Ok(Outcome::Refused(refusal)) => return Err(refusal_error(request, &refusal)),
+            Ok(Outcome::OutcomeUnknown) | Err(_) => {
+                return Err(ApiError::outcome_unknown(
+                    "the outcome is unknown; list the features with `consistency=linearizable` before you try again",
+                ));
+            }
+        }
+    };
+    let body = FeatureResult {
+        feature: name,
+        outcome: request.outcome(),
+        position: position.to_string(),
+    };
+    request.respond(&*request.view_after_change()?, &body)
 }

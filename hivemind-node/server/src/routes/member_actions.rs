@@ -1,7 +1,7 @@
 //! Handles actions on members: leave, evict, drain, resume, add voter, remove voter.
 
 use axum::response::Response;
-use hivemind_api::model::{Action, ActionBody, ActionOutcome, ActionResult, DrainMemberBody};
+use hivemind_api::model::{Action, ActionBody, ActionResult, DrainMemberBody};
 use hivemind_core::ids::Position;
 use hivemind_core::view::View;
 use hivemind_core::wire::access::Label;
@@ -102,12 +102,12 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
         return admitted.ok_or_else(|| unknown_member(&view, &name));
     };
     check_preconditions(request, &view, action, member, &body).await?;
-    let result = |outcome, position: String| ActionResult {
+    let result = |position: Position, token| ActionResult {
         action,
         member: member_ref_of(member),
-        outcome,
-        position,
-        token: None,
+        outcome: request.outcome(),
+        position: position.to_string(),
+        token,
     };
     if request.options.dry_run {
         if admitted::is_ephemeral(request, &view, &member.key).await {
@@ -115,11 +115,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
                 .map_err(|refusal| refusal_error(request, &refusal))?;
         }
         check(&view, action, member).map_err(|refusal| refusal_error(request, &refusal))?;
-        let checked = result(
-            ActionOutcome::DryRun,
-            view.cluster_state.position().to_string(),
-        );
-        return request.respond(&view, &checked);
+        return request.respond(&view, &result(view.cluster_state.position(), None));
     }
     let token = if action == Action::Evict {
         admitted::token_of(request, &view, member.key).await
@@ -139,13 +135,7 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
             };
             // If the node itself left, it has no newer view.
             let view = request.app.handle.view().unwrap_or(view.clone());
-            request.respond(
-                &view,
-                &ActionResult {
-                    token,
-                    ..result(ActionOutcome::Committed, position.to_string())
-                },
-            )
+            request.respond(&view, &result(position, token))
         }
         Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
             let mut error = refusal_error(request, &refusal);
@@ -222,15 +212,10 @@ fn command(action: Action, reason: Option<Label>, member: &MemberInfo) -> Contro
     let node = member.node;
     let key = member.key;
     match action {
-        Action::Drain => ControlOperation::SetDrained {
+        Action::Drain | Action::Resume => ControlOperation::SetDrained {
             key,
-            is_drained: true,
+            is_drained: action == Action::Drain,
             reason,
-        },
-        Action::Resume => ControlOperation::SetDrained {
-            key,
-            is_drained: false,
-            reason: None,
         },
         Action::Leave => ControlOperation::Leave {
             node,
@@ -296,17 +281,10 @@ async fn wait_until_in_effect(
     match timeout_at(request.deadline, reached).await {
         Ok(Some(view)) => Ok(view.cluster_state.position()),
         Ok(None) | Err(_) => {
-            let detail = match action {
-                Action::AddVoter => {
-                    "the member votes when it runs, the leader reaches it and it has caught up"
-                }
-                Action::Leave
-                | Action::Evict
-                | Action::Drain
-                | Action::Resume
-                | Action::RemoveVoter => {
-                    "the member loses its vote when another member has replaced it, or when the others have a quorum without it"
-                }
+            let detail = if action == Action::AddVoter {
+                "the member votes when it runs, the leader reaches it and it has caught up"
+            } else {
+                "the member loses its vote when another member has replaced it, or when the others have a quorum without it"
             };
             let name = &member.name;
             Err(ApiError::outcome_unknown(format!(

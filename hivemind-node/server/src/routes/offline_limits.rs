@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ChangedTimeAway, TimeAway, TimeAwayList};
+use hivemind_api::model::{ChangedTimeAway, TimeAway, TimeAwayList};
 
 use hivemind_core::wire::control_operation::ControlOperation;
 
-use super::changes::{MAY_BE_RETRIED, commit, parse_site, view_for_dry_run};
+use super::changes::{apply, parse_site, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
@@ -54,32 +54,13 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
         .hosts()
         .filter(|host| host.site() == Some(site.as_str()))
         .count() as u64;
-    if request.options.dry_run {
-        return request.respond(
-            &view,
-            &ChangedTimeAway {
-                changed,
-                hosts,
-                outcome: ActionOutcome::DryRun,
-                position: state.position().to_string(),
-            },
-        );
-    }
-    let position = commit(
-        request,
-        ControlOperation::SetTimeAway { site, time },
-        MAY_BE_RETRIED,
-    )
-    .await?;
-    request.app.handle.wait_until_visible(position).await;
-    let view = request.view_after_change()?;
-    request.respond(
-        &view,
-        &ChangedTimeAway {
-            changed,
-            hosts,
-            outcome: ActionOutcome::Committed,
-            position: position.to_string(),
-        },
-    )
+    let command = ControlOperation::SetTimeAway { site, time };
+    let (view, position) = apply(request, view, command).await?;
+    let body = ChangedTimeAway {
+        changed,
+        hosts,
+        outcome: request.outcome(),
+        position: position.to_string(),
+    };
+    request.respond(&view, &body)
 }

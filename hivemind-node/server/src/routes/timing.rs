@@ -1,11 +1,11 @@
 //! Shows and sets how long a host may be silent before each consequence.
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, ChangedTiming, ClusterTiming, TimingBody};
+use hivemind_api::model::{ChangedTiming, ClusterTiming, TimingBody};
 use hivemind_core::wire::control_operation::ControlOperation;
 use hivemind_core::wire::timing::Timing;
 
-use super::changes::{MAY_BE_RETRIED, commit, view_for_dry_run};
+use super::changes::{apply, view_for_dry_run};
 use crate::api_error::ApiError;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
@@ -48,27 +48,10 @@ async fn set(request: &RequestContext) -> Result<Response, ApiError> {
     timing
         .check()
         .map_err(|error| ApiError::conflict(error.to_string()))?;
-    if request.options.dry_run {
-        return request.respond(
-            &view,
-            &ChangedTiming::new(
-                timing,
-                ActionOutcome::DryRun,
-                view.cluster_state.position().to_string(),
-            ),
-        );
+    let (view, position) = apply(request, view, ControlOperation::SetTiming { timing }).await?;
+    if !request.options.dry_run {
+        tracing::info!(?timing, %position, "set the times of the cluster over HTTP");
     }
-    let position = commit(
-        request,
-        ControlOperation::SetTiming { timing },
-        MAY_BE_RETRIED,
-    )
-    .await?;
-    request.app.handle.wait_until_visible(position).await;
-    tracing::info!(?timing, %position, "set the times of the cluster over HTTP");
-    let view = request.view_after_change()?;
-    request.respond(
-        &view,
-        &ChangedTiming::new(timing, ActionOutcome::Committed, position.to_string()),
-    )
+    let body = ChangedTiming::new(timing, request.outcome(), position.to_string());
+    request.respond(&view, &body)
 }

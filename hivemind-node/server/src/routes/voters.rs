@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ActionOutcome, LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters,
-};
+use hivemind_api::model::{LeaderTransferResult, TransferBody, Voter, VoterOverride, Voters};
 use hivemind_core::ids::{GroupId, NodeId, NodeName, Position};
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{self, Refusal};
@@ -111,9 +109,9 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         .map(|name| find_member(&view, name))
         .transpose()?;
     let old_leader = request.app.handle.status().machine.leader;
-    let result = |leader: Option<NodeId>, outcome, position: Position| LeaderTransferResult {
+    let result = |leader: Option<NodeId>, position: Position| LeaderTransferResult {
         leader: leader.map(|leader| member_ref(&view, leader)),
-        outcome,
+        outcome: request.outcome(),
         position: position.to_string(),
     };
     if request.options.dry_run {
@@ -129,8 +127,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
             }
             Some(_) | None => {}
         }
-        let checked = result(target, ActionOutcome::DryRun, view.cluster_state.position());
-        return request.respond(&view, &checked);
+        return request.respond(&view, &result(target, view.cluster_state.position()));
     }
     let position = commit(
         request,
@@ -143,8 +140,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         None => new_leader(request, old_leader).await,
     };
     tracing::info!(?target, ?leader, %position, "transferred leadership over HTTP");
-    let transferred = result(leader, ActionOutcome::Committed, position);
-    request.respond(&view, &transferred)
+    request.respond(&view, &result(leader, position))
 }
 
 pub(super) fn find_member(view: &View, name: &str) -> Result<NodeId, ApiError> {

@@ -9,8 +9,7 @@ use std::time::Duration;
 use axum::response::Response;
 use data_encoding::HEXLOWER;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan,
-    RecoveryResult,
+    ApiErrorKind, RecoveryBody, RecoveryKeyBody, RecoveryKeyResult, RecoveryPlan, RecoveryResult,
 };
 use hivemind_core::ids::{NodeName, Position, PublicKey};
 use hivemind_core::machine::{CopyInfo, HostCopies, Machine, Phase, RecoveryError};
@@ -174,13 +173,7 @@ async fn check_own_state(request: &RequestContext, view: &View) -> Result<(), Ap
     {
         return Err(refused(error));
     }
-    if let Some(name) = request
-        .app
-        .handle
-        .query(stopped_state_machine)
-        .await
-        .map_err(|_| stopped())?
-    {
+    if let Some(name) = query(request, stopped_state_machine).await? {
         return Err(ApiError::conflict(format!(
             "the state machine {name} cannot continue on this host; correct its program and restart it, or run the command on another voter"
         )));
@@ -197,12 +190,7 @@ async fn check_other_hosts(
     newest: Option<&(&MemberInfo, ClusterStatus)>,
     copies: &[HostCopies],
 ) -> Result<(), ApiError> {
-    let lacks_only_global = request
-        .app
-        .handle
-        .query(Machine::lacks_only_global)
-        .await
-        .map_err(|_| stopped())?;
+    let lacks_only_global = query(request, Machine::lacks_only_global).await?;
     let has_global = statement.0.recovery.kept_until.contains_key(&GLOBAL);
     if (lacks_only_global || !has_global)
         && let Some(host) = host_with_newer_global(copies)
@@ -358,7 +346,7 @@ async fn recover(request: &RequestContext) -> Result<Response, ApiError> {
 async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiError> {
     if request.options.dry_run {
         let position = view_for_dry_run(request).await?.cluster_state.position();
-        return key_result(request, ActionOutcome::DryRun, position);
+        return key_result(request, position);
     }
     let position = commit(
         request,
@@ -367,7 +355,7 @@ async fn acknowledge_recovery(request: &RequestContext) -> Result<Response, ApiE
     )
     .await?;
     tracing::info!(%position, "acknowledged the last recovery over HTTP");
-    key_result(request, ActionOutcome::Committed, position)
+    key_result(request, position)
 }
 
 async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiError> {
@@ -380,7 +368,7 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
     let key = key.ok_or_else(|| bad_body("`public_key` must have 64 hexadecimal digits"))?;
     if request.options.dry_run {
         let position = view_for_dry_run(request).await?.cluster_state.position();
-        return key_result(request, ActionOutcome::DryRun, position);
+        return key_result(request, position);
     }
     let position = commit(
         request,
@@ -389,17 +377,23 @@ async fn replace_recovery_key(request: &RequestContext) -> Result<Response, ApiE
     )
     .await?;
     tracing::info!(%position, "replaced the recovery key over HTTP");
-    key_result(request, ActionOutcome::Committed, position)
+    key_result(request, position)
 }
 
-fn key_result(
-    request: &RequestContext,
-    outcome: ActionOutcome,
-    position: Position,
-) -> Result<Response, ApiError> {
-    let position = position.to_string();
-    let result = RecoveryKeyResult { outcome, position };
+fn key_result(request: &RequestContext, position: Position) -> Result<Response, ApiError> {
+    let result = RecoveryKeyResult {
+        outcome: request.outcome(),
+        position: position.to_string(),
+    };
     request.respond(&*request.view_after_change()?, &result)
+}
+
+/// Reads from the machine of this node.
+async fn query<T: Send + 'static>(
+    request: &RequestContext,
+    read: impl FnOnce(&Machine) -> T + Send + 'static,
+) -> Result<T, ApiError> {
+    request.app.handle.query(read).await.map_err(|_| stopped())
 }
 
 fn refused(error: RecoveryError) -> ApiError {

@@ -19,7 +19,7 @@ use hivemind_runtime::enroll::{ask_for_copies, likely_hosts_of_copies};
 use hivemind_services::region_copies::describe_copy;
 use tokio::time::timeout_at;
 
-use super::stopped;
+use super::{query, stopped};
 use crate::api_error::ApiError;
 use crate::operation::{Method, Operation, Route};
 use crate::query::parameter::{Parameter, Rule};
@@ -202,13 +202,7 @@ pub(crate) async fn refuse_entry_panic(
     request: &RequestContext,
     region: GroupId,
 ) -> Result<(), ApiError> {
-    match request
-        .app
-        .handle
-        .query(move |machine| entry_panic(machine, region))
-        .await
-        .map_err(|_| stopped())?
-    {
+    match query(request, move |machine| entry_panic(machine, region)).await? {
         Some(problem) => Err(ApiError::conflict(problem)),
         None => Ok(()),
     }
@@ -225,12 +219,7 @@ pub(crate) async fn all_copies<'a>(
 }
 
 async fn own_copies(request: &RequestContext) -> Result<HostCopies, ApiError> {
-    request
-        .app
-        .handle
-        .query(|machine| machine.region_copies())
-        .await
-        .map_err(|_| stopped())
+    query(request, |machine| machine.region_copies()).await
 }
 
 async fn other_copies<'a>(

@@ -3,9 +3,7 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody,
-};
+use hivemind_api::model::{ApiErrorKind, LeaderTransferResult, SiteBody, SiteResult, TransferBody};
 use hivemind_base::supervisor::Backoff;
 use hivemind_core::groups::{CopyState, GroupHealth};
 use hivemind_core::ids::{GroupId, NodeId};
@@ -55,13 +53,8 @@ async fn set_leader_site(request: &RequestContext) -> Result<Response, ApiError>
     view.cluster_state
         .check_leader_site(&region, site.as_ref())
         .map_err(|refusal| refusal_error(request, &refusal))?;
-    choose_site(
-        request,
-        &view,
-        body.site,
-        ControlOperation::SetLeaderSite { region, site },
-    )
-    .await
+    let command = ControlOperation::SetLeaderSite { region, site };
+    choose_site(request, view, body.site, command).await
 }
 
 /// It needs no quorum of the cluster, so it also works on a ship that is away.
@@ -77,9 +70,7 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
         .map(|name| find_member(view, name))
         .transpose()?;
     let target = choose_target(request, &survey, &region, group, requested)?;
-    let outcome = if request.options.dry_run {
-        ActionOutcome::DryRun
-    } else {
+    if !request.options.dry_run {
         let unknown = format!(
             "the new leader has not answered in time; check `hivemind region show {region}` before you try again"
         );
@@ -89,14 +80,13 @@ async fn transfer_leadership(request: &RequestContext) -> Result<Response, ApiEr
             .flatten()
             .ok_or_else(|| ApiError::outcome_unknown(unknown))?;
         tracing::info!(%region, leader = %target, "transferred leadership over HTTP");
-        ActionOutcome::Committed
-    };
+    }
     let position = view.cluster_state.position().to_string();
     request.respond(
         view,
         &LeaderTransferResult {
             leader: Some(member_ref(view, target)),
-            outcome,
+            outcome: request.outcome(),
             position,
         },
     )

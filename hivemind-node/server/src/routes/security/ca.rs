@@ -2,8 +2,7 @@
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody,
-    RotateAuthorityResult,
+    ApiErrorKind, CaCertificate, CaStatus, RetireAuthorityResult, RetireBody, RotateAuthorityResult,
 };
 use hivemind_core::view::View;
 use hivemind_core::wire::command::{Outcome, Refusal};
@@ -111,33 +110,30 @@ fn is_ca_from_restore(view: &View) -> bool {
 
 async fn rotate_ca(request: &RequestContext) -> Result<Response, ApiError> {
     let locked_out = hosts_without_current_ca(request).await?;
-    if request.options.dry_run {
+    let (view, fingerprint, position) = if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         request
             .app
             .handle
             .current_ca_for_rotation()
             .map_err(|error| rotation_error(request, &error))?;
-        let body = RotateAuthorityResult {
-            fingerprint: None,
-            outcome: ActionOutcome::DryRun,
-            position: view.cluster_state.position().to_string(),
-            locked_out,
-        };
-        return request.respond(&view, &body);
-    }
-    let (fingerprint, position) = timeout_at(request.deadline, request.app.handle.rotate_ca())
-        .await
-        .map_err(|_elapsed| outcome_unknown())?
-        .map_err(|error| rotation_error(request, &error))?;
-    tracing::info!(%fingerprint, %position, "announced a new CA over HTTP");
+        let position = view.cluster_state.position();
+        (view, None, position)
+    } else {
+        let (fingerprint, position) = timeout_at(request.deadline, request.app.handle.rotate_ca())
+            .await
+            .map_err(|_elapsed| outcome_unknown())?
+            .map_err(|error| rotation_error(request, &error))?;
+        tracing::info!(%fingerprint, %position, "announced a new CA over HTTP");
+        (request.view_after_change()?, Some(fingerprint), position)
+    };
     let body = RotateAuthorityResult {
-        fingerprint: Some(fingerprint.to_string()),
-        outcome: ActionOutcome::Committed,
+        fingerprint: fingerprint.as_ref().map(ToString::to_string),
+        outcome: request.outcome(),
         position: position.to_string(),
         locked_out,
     };
-    request.respond(&*request.view_after_change()?, &body)
+    request.respond(&view, &body)
 }
 
 fn rotation_error(request: &RequestContext, error: &CaRotationError) -> ApiError {
@@ -159,36 +155,29 @@ async fn retire_former_ca(request: &RequestContext) -> Result<Response, ApiError
     } else {
         Vec::new()
     };
-    if request.options.dry_run {
+    let (view, position) = if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
         if view.cluster_state.trusted_cas().former().is_none() {
             return Err(refusal_error(request, &Refusal::NoFormerCa));
         }
-        let body = RetireAuthorityResult {
-            outcome: ActionOutcome::DryRun,
-            position: view.cluster_state.position().to_string(),
-            locked_out,
+        let position = view.cluster_state.position();
+        (view, position)
+    } else {
+        let retirement = request.app.handle.retire_former_ca(body.now);
+        let position = match timeout_at(request.deadline, retirement).await {
+            Ok(Outcome::Committed { position }) => position,
+            Ok(Outcome::Refused(refusal)) => return Err(refusal_error(request, &refusal)),
+            Ok(Outcome::OutcomeUnknown) | Err(_) => return Err(outcome_unknown()),
         };
-        return request.respond(&view, &body);
-    }
-    match timeout_at(
-        request.deadline,
-        request.app.handle.retire_former_ca(body.now),
-    )
-    .await
-    {
-        Ok(Outcome::Committed { position }) => {
-            tracing::info!(%position, "retired the former CA over HTTP");
-            let body = RetireAuthorityResult {
-                outcome: ActionOutcome::Committed,
-                position: position.to_string(),
-                locked_out,
-            };
-            request.respond(&*request.view_after_change()?, &body)
-        }
-        Ok(Outcome::Refused(refusal)) => Err(refusal_error(request, &refusal)),
-        Ok(Outcome::OutcomeUnknown) | Err(_) => Err(outcome_unknown()),
-    }
+        tracing::info!(%position, "retired the former CA over HTTP");
+        (request.view_after_change()?, position)
+    };
+    let body = RetireAuthorityResult {
+        outcome: request.outcome(),
+        position: position.to_string(),
+        locked_out,
+    };
+    request.respond(&view, &body)
 }
 
 fn outcome_unknown() -> ApiError {

@@ -1,13 +1,12 @@
 //! Lists, creates, changes, rotates and revokes API credentials.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::response::Response;
 use hivemind_api::model::{
-    ActionOutcome, AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialBody,
-    CredentialDetail, CredentialRights, CredentialUse, Credentials, FormerSecretEnd, LifetimeBody,
-    NewCredential, RevokeResult, Right, RotationBody,
+    AdoptedSecret, ApiErrorKind, ChangedCredential, CredentialBody, CredentialDetail,
+    CredentialRights, CredentialUse, Credentials, FormerSecretEnd, LifetimeBody, NewCredential,
+    RevokeResult, Right, RotationBody,
 };
 use hivemind_core::cluster_state::KnownCredential;
 use hivemind_core::feature_hold::held_feature;
@@ -26,8 +25,8 @@ use crate::peers::use_reports;
 use crate::query::parameter::{DRY_RUN, IF_NONE_MATCH, Parameter, Rule};
 use crate::request::context::{RequestContext, bad_body};
 use crate::routes::changes::{
-    MAY_BE_RETRIED, commit, created, created_or_dry_run, dry_run_result, parse_grants, revoke,
-    revoke_result, unconfirmed_voters, view_for_dry_run,
+    apply, created, created_or_dry_run, dry_run_result, parse_grants, revoke, revoke_result,
+    unconfirmed_voters, view_for_change, view_for_dry_run,
 };
 use crate::routes::refusal_error::refusal_error;
 use crate::state::credential_uses::Use;
@@ -148,6 +147,11 @@ fn detail_json(
         });
     }
     detail
+}
+
+fn detail_of(request: &RequestContext, view: &View, id: CredentialId) -> Option<CredentialDetail> {
+    let known = view.cluster_state.credential_table().get(id)?;
+    Some(detail_json(request, view, known))
 }
 
 fn parse_right(right: Right) -> access::Right {
@@ -275,11 +279,7 @@ async fn respond_with_secret(
 ) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
     let unconfirmed = unconfirmed_voters(request, &view).await;
-    let detail = view
-        .cluster_state
-        .credential_table()
-        .get(new.id)
-        .map(|known| detail_json(request, &view, known));
+    let detail = detail_of(request, &view, new.id);
     let result = NewCredential {
         id: new.id.to_string(),
         secret: new.secret.line().to_owned(),
@@ -307,14 +307,6 @@ fn find<'a>(request: &RequestContext, view: &'a View) -> Result<KnownCredential<
         .credential_table()
         .get(id)
         .ok_or_else(|| refusal_error(request, &Refusal::NoSuchCredential { id }))
-}
-
-async fn view_for_change(request: &RequestContext) -> Result<Arc<View>, ApiError> {
-    if request.options.dry_run {
-        view_for_dry_run(request).await
-    } else {
-        request.view()
-    }
 }
 
 async fn change_credential(request: &RequestContext) -> Result<Response, ApiError> {
@@ -376,35 +368,18 @@ async fn apply_change(
     changed: &access::Credential,
     operation: ControlOperation,
 ) -> Result<Response, ApiError> {
-    let credential = credential_json(id, changed);
-    if request.options.dry_run {
-        let view = request.view()?;
-        let position = view.cluster_state.position().to_string();
-        let result = ChangedCredential {
-            credential,
-            outcome: ActionOutcome::DryRun,
-            position,
-            unconfirmed: Vec::new(),
-            detail: None,
-        };
-        return request.respond(&view, &result);
-    }
-    let position = commit(request, operation, MAY_BE_RETRIED).await?;
-    request.app.handle.wait_until_visible(position).await;
-    let view = request.view_after_change()?;
-    let unconfirmed = unconfirmed_voters(request, &view).await;
-    let detail = view
-        .cluster_state
-        .credential_table()
-        .get(id)
-        .map(|known| detail_json(request, &view, known));
-    let result = ChangedCredential {
-        credential,
-        outcome: ActionOutcome::Committed,
+    let (view, position) = apply(request, request.view()?, operation).await?;
+    let mut result = ChangedCredential {
+        credential: credential_json(id, changed),
+        outcome: request.outcome(),
         position: position.to_string(),
-        unconfirmed,
-        detail,
+        unconfirmed: Vec::new(),
+        detail: None,
     };
+    if !request.options.dry_run {
+        result.unconfirmed = unconfirmed_voters(request, &view).await;
+        result.detail = detail_of(request, &view, id);
+    }
     request.respond(&view, &result)
 }
 
@@ -412,16 +387,9 @@ async fn revoke_credential(request: &RequestContext) -> Result<Response, ApiErro
     let id = credential_id(request)?;
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
-        if view.cluster_state.credential_table().get(id).is_none() {
-            return Err(refusal_error(request, &Refusal::NoSuchCredential { id }));
-        }
-        return revoke_result(
-            request,
-            id.to_string(),
-            ActionOutcome::DryRun,
-            view.cluster_state.position(),
-            Vec::new(),
-        );
+        find(request, &view)?;
+        let position = view.cluster_state.position();
+        return revoke_result(request, id.to_string(), position, Vec::new());
     }
     revoke(
         request,

@@ -1,7 +1,7 @@
 //! Shows whether the cluster checks grants, and switches that on or off.
 
 use axum::response::Response;
-use hivemind_api::model::{ActionOutcome, GrantsSetting, SwitchedGrants};
+use hivemind_api::model::{GrantsSetting, SwitchedGrants};
 use hivemind_core::wire::control_operation::ControlOperation;
 
 use crate::api_error::ApiError;
@@ -37,31 +37,21 @@ async fn grants_setting(request: &RequestContext) -> Result<Response, ApiError> 
 
 async fn switch_grants(request: &RequestContext) -> Result<Response, ApiError> {
     let GrantsSetting { enabled } = request.body()?;
-    if request.options.dry_run {
+    let (view, position, unconfirmed) = if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
-        let position = view.cluster_state.position().to_string();
-        return request.respond(
-            &view,
-            &SwitchedGrants {
-                enabled,
-                outcome: ActionOutcome::DryRun,
-                position,
-                unconfirmed: Vec::new(),
-            },
-        );
-    }
-    let position = commit(
-        request,
-        ControlOperation::SwitchGrants { are_on: enabled },
-        MAY_BE_RETRIED,
-    )
-    .await?;
-    tracing::info!(enabled, %position, "switched grants on or off over HTTP");
-    let view = request.view_after_change()?;
-    let unconfirmed = unconfirmed_voters(request, &view).await;
+        let position = view.cluster_state.position();
+        (view, position, Vec::new())
+    } else {
+        let command = ControlOperation::SwitchGrants { are_on: enabled };
+        let position = commit(request, command, MAY_BE_RETRIED).await?;
+        tracing::info!(enabled, %position, "switched grants on or off over HTTP");
+        let view = request.view_after_change()?;
+        let unconfirmed = unconfirmed_voters(request, &view).await;
+        (view, position, unconfirmed)
+    };
     let body = SwitchedGrants {
         enabled,
-        outcome: ActionOutcome::Committed,
+        outcome: request.outcome(),
         position: position.to_string(),
         unconfirmed,
     };

@@ -3,12 +3,9 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{
-    ActionOutcome, NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens,
-};
+use hivemind_api::model::{NewToken, RevokeResult, RoleSectionKinds, Token, TokenBody, Tokens};
 use hivemind_api::rfc3339;
 use hivemind_core::ids::{PublicKey, SectionKind};
-use hivemind_core::view::View;
 use hivemind_core::wire::access::{Label, NodePermissions, Right, RolePermissions, TokenInfo};
 use hivemind_core::wire::command::{Refusal, check_token};
 use hivemind_core::wire::control_operation::ControlOperation;
@@ -112,10 +109,6 @@ fn section_kinds(role: &RolePermissions) -> RoleSectionKinds {
         publishes: kinds(&role.publishes),
         subscribes: kinds(&role.subscribes),
     }
-}
-
-async fn known_tokens(request: &RequestContext, view: &View) -> Result<Vec<TokenInfo>, ApiError> {
-    query_as_voter(request, view, "the join tokens", |queries| queries.tokens()).await
 }
 
 async fn create_token(request: &RequestContext) -> Result<Response, ApiError> {
@@ -253,17 +246,14 @@ async fn revoke_token(request: &RequestContext) -> Result<Response, ApiError> {
     let id = PublicKey(id.ok_or_else(invalid_id)?);
     if request.options.dry_run {
         let view = view_for_dry_run(request).await?;
-        let tokens = known_tokens(request, &view).await?;
+        let tokens = query_as_voter(request, &view, "the join tokens", |queries| {
+            queries.tokens()
+        })
+        .await?;
         if tokens.iter().all(|token| token.id != id) {
             return Err(refusal_error(request, &Refusal::NoSuchToken));
         }
-        return revoke_result(
-            request,
-            text,
-            ActionOutcome::DryRun,
-            view.cluster_state.position(),
-            Vec::new(),
-        );
+        return revoke_result(request, text, view.cluster_state.position(), Vec::new());
     }
     revoke(request, text, ControlOperation::RevokeToken { id }).await
 }

@@ -3,8 +3,7 @@
 
 use axum::response::Response;
 use hivemind_api::model::{
-    AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeRetryBody, AcmeStatus, ActionOutcome,
-    ApiErrorKind,
+    AcmeChange, AcmeDisableBody, AcmeEnableBody, AcmeRetryBody, AcmeStatus, ApiErrorKind,
 };
 use hivemind_services::acme::{Administration, AdministrationError};
 
@@ -96,12 +95,7 @@ fn respond(
     warning: Option<String>,
 ) -> Result<Response, ApiError> {
     let view = request.view_after_change()?;
-    let outcome = if request.options.dry_run {
-        ActionOutcome::DryRun
-    } else {
-        ActionOutcome::Committed
-    };
-    let mut change = AcmeChange::new(outcome, administration.status(&view));
+    let mut change = AcmeChange::new(request.outcome(), administration.status(&view));
     change.warning = warning;
     request.respond(&view, &change)
 }

@@ -16,7 +16,7 @@ use hivemind_services::catalog::member_json;
 
 use super::problems::cluster_problems;
 use crate::api_error::ApiError;
-use crate::conversions::member_ref;
+use crate::conversions::member_name;
 use crate::operation::{Operation, Route};
 use crate::request::context::RequestContext;
 use crate::request::response;
@@ -126,11 +126,7 @@ fn write(
     };
     let leader = machine.leader.map_or_else(
         || "unknown to this node".to_owned(),
-        |leader| {
-            member_ref(view, leader)
-                .name
-                .unwrap_or_else(|| leader.to_string())
-        },
+        |leader| member_name(view, leader),
     );
     write!(
         html,
