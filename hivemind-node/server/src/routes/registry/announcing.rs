@@ -3,7 +3,7 @@
 
 use axum::http::{StatusCode, header};
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Written};
+use hivemind_api::model::ApiErrorKind;
 use hivemind_api::registry::{Entry, EntryName, EntryPath};
 use hivemind_client::ClientError;
 use hivemind_client::internal::rejection;
@@ -11,13 +11,13 @@ use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
 use hivemind_runtime::Announcements;
 
 use super::{
-    List, RegistryAccess, api_error, bad_path, name, respond, sent_entry, updated_at, written,
+    List, RegistryAccess, api_error, bad_path, deleted, name, respond, sent_entry, updated_at,
+    written,
 };
 use crate::api_error::ApiError;
 use crate::operation::{BoundRoute, Method};
 use crate::request::context::RequestContext;
 use crate::request::entity_tags::{Tags, revision_of};
-use crate::request::response;
 use crate::routes::records::queries::LifetimeQuery;
 use crate::routes::records::{RegionAccess, Waiting, retries};
 
@@ -73,10 +73,7 @@ pub(crate) async fn call(
             let object = entry.into_answer(Some(updated_at(app.handle.wall_time())), false);
             written(request, &record.subject, false, respond(&object, tag))
         }
-        None => response::json(&Written {
-            revision: 0,
-            count: 1,
-        }),
+        None => deleted(Revision(0)),
     };
     *response.status_mut() = StatusCode::ACCEPTED;
     Ok(response)

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody, Written};
+use hivemind_api::model::{ApiErrorKind, Lease, LeaseBody};
 use hivemind_api::registry::{EntryName, JsonObject};
 use hivemind_api::{LockName, LockTurn};
 use hivemind_client::ClientError;
@@ -13,7 +13,7 @@ use hivemind_core::regions::{NewRecord, Record, Revision};
 use hivemind_core::wire::access::Right;
 
 use super::contender::Contender;
-use super::{RegistryAccess, delete_entry, holder, read_entry, respond, updated_at};
+use super::{RegistryAccess, delete_entry, deleted, holder, read_entry, respond, updated_at};
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
 use crate::operation::{Method, Operation, Route};
@@ -287,8 +287,5 @@ async fn resign(request: &RequestContext) -> Result<Response, ApiError> {
         .write(vec![deletion])
         .await?
         .unwrap_or(token);
-    Ok(response::json(&Written {
-        revision: revision.0,
-        count: 1,
-    }))
+    Ok(deleted(revision))
 }

@@ -522,10 +522,7 @@ impl<'a> RegistryAccess<'a> {
             .write(vec![record])
             .await?
             .ok_or_else(|| not_found(path))?;
-        Ok(response::json(&Written {
-            revision: revision.0,
-            count: 1,
-        }))
+        Ok(deleted(revision))
     }
 
     /// The name of this node if the client is on the same machine.
@@ -535,6 +532,14 @@ impl<'a> RegistryAccess<'a> {
             || request.client.is_loopback() && !is_forwarded(&request.headers);
         is_here.then(|| request.app.handle.status().machine.name)
     }
+}
+
+/// The response to a deletion.
+fn deleted(revision: Revision) -> Response {
+    response::json(&Written {
+        revision: revision.0,
+        count: 1,
+    })
 }
 
 /// Regions write every record that is not a deletion, so the response makes no sense.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::response::Response;
-use hivemind_api::model::{ApiErrorKind, RegisteredHost, RegisteredService, Written};
+use hivemind_api::model::{ApiErrorKind, RegisteredHost, RegisteredService};
 use hivemind_api::registry::{EntryName, EntryPath, JsonObject};
 use hivemind_client::internal::NodeSide as _;
 use hivemind_core::regions::{NewRecord, Revision, SubjectFilter};
@@ -13,7 +13,7 @@ use super::announcing::Instances;
 use super::master::has_claim;
 use super::{
     ENTRY_PATTERN, List, RegistryAccess, SERVICE, answer, bad_path, complete_answer, delete_entry,
-    name, not_found, read_entry, respond, sent_entry, with_subscriptions, write_entry,
+    deleted, name, not_found, read_entry, respond, sent_entry, with_subscriptions, write_entry,
 };
 use crate::api_error::ApiError;
 use crate::operation::handler::WithQuery;
@@ -21,7 +21,6 @@ use crate::operation::{Method, Route};
 use crate::query::parameter::{Parameter, Rule};
 use crate::query::route_query;
 use crate::request::context::{RequestContext, bad_body};
-use crate::request::response;
 use crate::routes::records::queries::{LifetimeQuery, PartialQuery};
 
 /// The maximum number of records that a region writes at once.
@@ -246,10 +245,7 @@ async fn delete_service(request: &RequestContext) -> Result<Response, ApiError> 
         }
     }
     match last {
-        Some(revision) => Ok(response::json(&Written {
-            revision: revision.0,
-            count: 1,
-        })),
+        Some(revision) => Ok(deleted(revision)),
         None => deleted_or(&registry, not_found(format!("srv/{service}"))).await,
     }
 }
@@ -263,10 +259,7 @@ async fn deleted_or(
         .region
         .written_or(&registry.table, None, refusal)
         .await?;
-    Ok(response::json(&Written {
-        revision: revision.0,
-        count: 1,
-    }))
+    Ok(deleted(revision))
 }
 
 async fn host(request: &RequestContext) -> Result<Response, ApiError> {
