@@ -5,10 +5,9 @@
 use hivemind_sections::catalog::HostServices;
 use hivemind_sections::{ProxyHandle, RequestCount, Section as _};
 use hivemind_services::requests::history_of;
-use tokio::time::timeout;
 
-use super::MACHINE_TIMEOUT;
-use super::text::{MetricType, MetricsText, labels};
+use super::sources::read_machine;
+use super::text::{MetricsText, labels};
 use crate::state::AppState;
 
 pub(super) fn write_requests(text: &mut MetricsText, app: &AppState) {
@@ -38,31 +37,28 @@ pub(super) fn write_requests(text: &mut MetricsText, app: &AppState) {
         let all = totals.iter();
         all.map(move |(labels, total)| (labels.clone(), value(total)))
     };
-    text.family(
+    text.counters(
         "hivemind_instance_requests_total",
-        MetricType::Counter,
         "Requests that this proxy has sent to an instance. Each try counts.",
         samples(|total| total.requests as f64),
     );
-    text.family(
+    text.counters(
         "hivemind_instance_errors_total",
-        MetricType::Counter,
         "Those with a status from 500 on or a failed connection, or that the client gave up after 5 s.",
         samples(|total| total.errors as f64),
     );
-    text.family(
+    text.counters(
         "hivemind_instance_response_seconds_total",
-        MetricType::Counter,
         "The sum of their times until the headers of the response.",
         samples(|total| total.time_ms as f64 / 1_000.0),
     );
 }
 
 pub(super) async fn write_releases(text: &mut MetricsText, app: &AppState) {
-    let section = app
-        .handle
-        .query(|machine| machine.own_section(&HostServices::kind()));
-    let Ok(Ok(Some(body))) = timeout(MACHINE_TIMEOUT, section).await else {
+    let section = read_machine(&app.handle, |machine| {
+        machine.own_section(&HostServices::kind())
+    });
+    let Some(body) = section.await.flatten() else {
         return;
     };
     let services = HostServices::decode(&body).unwrap_or_default();

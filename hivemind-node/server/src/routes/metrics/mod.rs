@@ -22,7 +22,6 @@ use hivemind_core::wire::access::Right;
 use hivemind_runtime::{NodeHandle, NodeStatus, RoleReport};
 use hivemind_services::web_hooks::WebHookDeliveries;
 use hivemind_transport::{ConnectionRefusal, DiscardReason, FrameTraffic, TransportStats};
-use tokio::time::timeout;
 
 use crate::api_error::ApiError;
 use crate::client_addr::ClientAddr;
@@ -34,7 +33,7 @@ use crate::request::context::RequestContext;
 use crate::request::response;
 use crate::state::{AppState, member_metrics};
 use regions::RegionList;
-use sources::{ClusterMetrics, MACHINE_TIMEOUT};
+use sources::{ClusterMetrics, read_machine};
 use text::{MetricType, MetricsText, labels};
 
 const METRICS_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -91,12 +90,10 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     let app = &request.app;
     let status = app.handle.status();
     let mut text = MetricsText::default();
-    text.single(
+    text.gauges(
         "hivemind_build_info",
-        MetricType::Gauge,
         "The version of hivemind.",
-        &format!("{{version=\"{VERSION}\"}}"),
-        1,
+        [(labels(&[("version", VERSION)]), 1)],
     );
     node(&mut text, &app.handle, &status);
     members(&mut text, &app.handle);
@@ -105,16 +102,14 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
     latencies(&mut text, app);
     system::write_process(&mut text);
     cluster_or_own_part(&mut text, app, status.machine.name.as_str()).await;
-    let groups = timeout(
-        MACHINE_TIMEOUT,
-        app.handle
-            .query(|machine| (regions::terms(machine), comparisons::equal_times(machine))),
-    );
+    let groups = read_machine(&app.handle, |machine| {
+        (regions::terms(machine), comparisons::equal_times(machine))
+    });
     let (groups, ()) = tokio::join!(
         groups,
         queues::write(&mut text, &app.handle, &status.machine.name)
     );
-    if let Ok(Ok((terms, equal_times))) = groups {
+    if let Some((terms, equal_times)) = groups {
         comparisons::write(&mut text, &equal_times);
         regions::write_terms(&mut text, &terms);
     }
@@ -130,17 +125,11 @@ async fn metrics(request: &RequestContext) -> Result<Response, ApiError> {
         .into_iter()
         .chain(app.settings.metrics.read())
     {
-        text.single(
-            name,
-            if name.ends_with("_total") {
-                MetricType::Counter
-            } else {
-                MetricType::Gauge
-            },
-            help,
-            "",
-            value,
-        );
+        if name.ends_with("_total") {
+            text.counter(name, help, value);
+        } else {
+            text.gauge(name, help, value);
+        }
     }
     Ok(response::text(METRICS_TYPE, text.0))
 }
@@ -269,24 +258,16 @@ fn node(text: &mut MetricsText, handle: &NodeHandle, status: &NodeStatus) {
 }
 
 fn problem_counts(text: &mut MetricsText, status: &NodeStatus) {
-    let machine = &status.machine;
-    text.head(
+    let counts = ProblemKind::ALL.map(|kind| {
+        let problems = status.machine.problems.iter();
+        let count = problems.filter(|one| one.finding.kind == kind).count();
+        (labels(&[("kind", kind.name())]), count)
+    });
+    text.gauges(
         "hivemind_problems",
-        MetricType::Gauge,
         "Lasting problems of the node by kind.",
+        counts,
     );
-    for kind in ProblemKind::ALL {
-        let count = machine
-            .problems
-            .iter()
-            .filter(|problem| problem.finding.kind == kind)
-            .count();
-        text.sample(
-            "hivemind_problems",
-            &format!("{{kind=\"{}\"}}", kind.name()),
-            count,
-        );
-    }
 }
 
 fn control_plane(text: &mut MetricsText, status: &NodeStatus) {
@@ -358,18 +339,11 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
             .filter(|(state, ..)| *state == found)
             .for_each(|(_, _, count)| *count += 1);
     }
-    text.head(
+    text.gauges(
         "hivemind_known_members",
-        MetricType::Gauge,
         "Members that the node has details of, by state.",
+        counters.map(|(_, name, count)| (labels(&[("state", name)]), count)),
     );
-    for (_, name, count) in counters {
-        text.sample(
-            "hivemind_known_members",
-            &format!("{{state=\"{name}\"}}"),
-            count,
-        );
-    }
     sites::write_own(text, &view);
     sites::write_bytes(text, &view, handle.ship_bytes());
     text.gauge(
@@ -390,38 +364,29 @@ fn members(text: &mut MetricsText, handle: &NodeHandle) {
 }
 
 fn transport(text: &mut MetricsText, stats: &TransportStats) {
-    let flows = |flow: fn(&FrameTraffic) -> u64| {
-        [("sent", &stats.sent), ("received", &stats.received)].map(|(direction, flows)| {
-            [
-                ("datagram", &flows.datagram),
-                ("ordered", &flows.ordered),
-                ("bulk", &flows.bulk),
-            ]
-            .map(|(channel, one)| {
-                (
-                    format!("{{direction=\"{direction}\",channel=\"{channel}\"}}"),
-                    flow(one),
-                )
-            })
-        })
-    };
-    for (name, help, flow) in [
-        (
-            "hivemind_transport_frames_total",
-            "Frames between nodes.",
-            (|flow| flow.frames) as fn(&FrameTraffic) -> u64,
-        ),
-        (
-            "hivemind_transport_bytes_total",
-            "Bytes in frames between nodes, without the overhead of QUIC.",
-            |flow| flow.bytes,
-        ),
-    ] {
-        text.head(name, MetricType::Counter, help);
-        for (labels, value) in flows(flow).into_iter().flatten() {
-            text.sample(name, &labels, value);
+    let mut flows: Vec<(String, &FrameTraffic)> = Vec::new();
+    for (direction, all) in [("sent", &stats.sent), ("received", &stats.received)] {
+        for (channel, flow) in [
+            ("datagram", &all.datagram),
+            ("ordered", &all.ordered),
+            ("bulk", &all.bulk),
+        ] {
+            let series = labels(&[("direction", direction), ("channel", channel)]);
+            flows.push((series, flow));
         }
     }
+    text.counters(
+        "hivemind_transport_frames_total",
+        "Frames between nodes.",
+        flows
+            .iter()
+            .map(|(series, flow)| (series.clone(), flow.frames)),
+    );
+    text.counters(
+        "hivemind_transport_bytes_total",
+        "Bytes in frames between nodes, without the overhead of QUIC.",
+        flows.into_iter().map(|(series, flow)| (series, flow.bytes)),
+    );
     text.gauge(
         "hivemind_transport_connections",
         "Open connections to other nodes.",
@@ -447,79 +412,49 @@ fn transport(text: &mut MetricsText, stats: &TransportStats) {
         "Connections that other nodes opened.",
         stats.accepted,
     );
-    text.head(
+    text.counters(
         "hivemind_transport_discarded_frames_total",
-        MetricType::Counter,
         "Dropped frames by reason.",
+        DiscardReason::ALL.map(|reason| {
+            let count = stats.discarded.get(&reason).copied().unwrap_or(0);
+            (labels(&[("reason", reason.name())]), count)
+        }),
     );
-    for reason in DiscardReason::ALL {
-        let count = stats.discarded.get(&reason).copied().unwrap_or(0);
-        text.sample(
-            "hivemind_transport_discarded_frames_total",
-            &format!("{{reason=\"{}\"}}", reason.name()),
-            count,
-        );
-    }
-    text.head(
+    text.counters(
         "hivemind_transport_refused_connections_total",
-        MetricType::Counter,
         "Refused connections by reason.",
+        ConnectionRefusal::ALL.map(|reason| {
+            let count = stats.refused.get(&reason).copied().unwrap_or(0);
+            (labels(&[("reason", reason.name())]), count)
+        }),
     );
-    for reason in ConnectionRefusal::ALL {
-        let count = stats.refused.get(&reason).copied().unwrap_or(0);
-        text.sample(
-            "hivemind_transport_refused_connections_total",
-            &format!("{{reason=\"{}\"}}", reason.name()),
-            count,
-        );
-    }
 }
 
-type RoleMetric = fn(&RoleReport) -> u64;
-
-/// A node has few roles, and their names need no escaping in labels.
+/// A node has few roles, so they need no limit.
 fn roles(text: &mut MetricsText, roles: &[RoleReport]) {
-    if roles.is_empty() {
-        return;
-    }
-    let metrics: [(&str, MetricType, &str, RoleMetric); 3] = [
-        (
-            "hivemind_role_applies_total",
-            MetricType::Counter,
-            "How often a role has applied its desired state.",
-            |role| role.apply.as_ref().map_or(0, |apply| apply.applied),
-        ),
-        (
-            "hivemind_role_apply_failures_total",
-            MetricType::Counter,
-            "How often applying it failed.",
-            |role| role.apply.as_ref().map_or(0, |apply| apply.failures),
-        ),
-        (
-            "hivemind_role_failing",
-            MetricType::Gauge,
-            "1 if the last attempt of a role failed.",
-            |role| {
-                u64::from(
-                    role.role.failing.is_some()
-                        || role
-                            .apply
-                            .as_ref()
-                            .is_some_and(|apply| apply.error.is_some()),
-                )
-            },
-        ),
-    ];
-    for (name, kind, help, value) in metrics {
-        text.head(name, kind, help);
-        for role in roles {
-            text.sample(
-                name,
-                &format!("{{role=\"{}\"}}", role.spec.name),
-                value(role),
-            );
-        }
-    }
+    let samples = |value: fn(&RoleReport) -> u64| {
+        roles
+            .iter()
+            .map(move |role| (labels(&[("role", role.spec.name.as_str())]), value(role)))
+    };
+    text.counters(
+        "hivemind_role_applies_total",
+        "How often a role has applied its desired state.",
+        samples(|role| role.apply.as_ref().map_or(0, |apply| apply.applied)),
+    );
+    text.counters(
+        "hivemind_role_apply_failures_total",
+        "How often applying it failed.",
+        samples(|role| role.apply.as_ref().map_or(0, |apply| apply.failures)),
+    );
+    text.gauges(
+        "hivemind_role_failing",
+        "1 if the last attempt of a role failed.",
+        samples(|role| {
+            let apply_error = role.apply.as_ref().and_then(|apply| apply.error.as_ref());
+            u64::from(role.role.failing.is_some() || apply_error.is_some())
+        }),
+    );
 }
 
 fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
@@ -541,36 +476,26 @@ fn web_hooks(text: &mut MetricsText, deliveries: &WebHookDeliveries) {
 }
 
 fn http(text: &mut MetricsText, app: &AppState) {
-    text.head(
+    text.counters(
         "hivemind_http_responses_total",
-        MetricType::Counter,
         "HTTP responses by class of status.",
+        app.counters
+            .responses()
+            .map(|(class, count)| (labels(&[("class", class)]), count)),
     );
-    for (class, count) in app.counters.responses() {
-        text.sample(
-            "hivemind_http_responses_total",
-            &format!("{{class=\"{class}\"}}"),
-            count,
-        );
-    }
     text.counter(
         "hivemind_http_connections_total",
         "HTTP connections.",
         app.counters.connections(),
     );
     if app.settings.tls.is_some() {
-        text.head(
+        text.counters(
             "hivemind_http_rejected_connections_total",
-            MetricType::Counter,
             "Connections that were rejected before the first request, by reason.",
+            app.counters
+                .rejections()
+                .map(|(reason, count)| (labels(&[("reason", reason)]), count)),
         );
-        for (reason, count) in app.counters.rejections() {
-            text.sample(
-                "hivemind_http_rejected_connections_total",
-                &format!("{{reason=\"{reason}\"}}"),
-                count,
-            );
-        }
     }
     text.counter(
         "hivemind_http_streams_total",

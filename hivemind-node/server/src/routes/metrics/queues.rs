@@ -6,9 +6,8 @@ use hivemind_client::internal::QueueLength;
 use hivemind_core::ids::NodeName;
 use hivemind_core::regions::{GLOBAL, RegionState};
 use hivemind_runtime::{EventQueue, NodeHandle};
-use tokio::time::timeout;
 
-use super::sources::MACHINE_TIMEOUT;
+use super::sources::read_machine;
 use super::text::{MetricsText, labels};
 use crate::routes::records::queue::is_of_known_host;
 
@@ -17,17 +16,12 @@ const MAX_HOSTS: usize = 1_000;
 
 /// Each node has its own length. A voter also has the lengths that other hosts have reported.
 pub(super) async fn write(text: &mut MetricsText, node: &NodeHandle, own: &NodeName) {
-    let reports = node.query(|machine| {
+    let reports = read_machine(node, |machine| {
         machine
             .group_data::<RegionState>(GLOBAL)
             .map(RegionState::queue_reports)
     });
-    let mut reports = timeout(MACHINE_TIMEOUT, reports)
-        .await
-        .ok()
-        .and_then(Result::ok)
-        .flatten()
-        .unwrap_or_default();
+    let mut reports = reports.await.flatten().unwrap_or_default();
     let view = node.view();
     reports.retain(|report| {
         report.host != *own

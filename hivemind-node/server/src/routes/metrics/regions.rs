@@ -8,8 +8,6 @@ use hivemind_runtime::CopyStatus;
 use super::text::{MetricType, MetricsText, labels};
 use crate::state::member_metrics::{ConsumerMetrics, Limited, RegionMetrics, StreamMetrics};
 
-type CopyMetric = fn(&CopyStatus) -> u64;
-
 /// The regions of a scrape. The limits of streams and consumers apply to all of them together.
 pub(super) struct RegionList<'a> {
     regions: BTreeMap<&'a str, &'a RegionMetrics>,
@@ -193,52 +191,39 @@ pub(super) fn terms(machine: &Machine) -> Vec<(String, [u64; 2])> {
 }
 
 pub(super) fn write_terms(text: &mut MetricsText, terms: &[(String, [u64; 2])]) {
-    if terms.is_empty() {
-        return;
-    }
-    let gauges = [
-        (
-            "hivemind_region_term",
-            "The Raft term of a region. It rises with each election.",
-        ),
-        (
-            "hivemind_region_leader",
-            "1 if this node is the leader of the region.",
-        ),
-    ];
-    for (at, (name, help)) in gauges.into_iter().enumerate() {
-        text.head(name, MetricType::Gauge, help);
-        terms.iter().for_each(|(region, values)| {
-            text.sample(name, &format!("{{region=\"{region}\"}}"), values[at])
-        });
-    }
+    let samples = |at: usize| {
+        terms
+            .iter()
+            .map(move |(region, values)| (labels(&[("region", region)]), values[at]))
+    };
+    text.gauges(
+        "hivemind_region_term",
+        "The Raft term of a region. It rises with each election.",
+        samples(0),
+    );
+    text.gauges(
+        "hivemind_region_leader",
+        "1 if this node is the leader of the region.",
+        samples(1),
+    );
 }
 
 /// The caches of tables on a node that is not a voter of their region.
 pub(super) fn write_copies(text: &mut MetricsText, copies: &[CopyStatus]) {
-    if copies.is_empty() {
-        return;
-    }
-    let metrics: [(&str, &str, CopyMetric); 2] = [
-        (
-            "hivemind_table_copy_bytes",
-            "The size of this node's cache of a table.",
-            |copy| copy.bytes,
-        ),
-        (
-            "hivemind_table_copy_stale",
-            "1 if the cache gets no updates, because no voter answers.",
-            |copy| copy.stale_since.is_some().into(),
-        ),
-    ];
-    for (name, help, value) in metrics {
-        text.head(name, MetricType::Gauge, help);
-        for copy in copies {
-            text.sample(
-                name,
-                &format!("{{region=\"{}\",table=\"{}\"}}", copy.region, copy.table),
-                value(copy),
-            );
-        }
-    }
+    let samples = |value: fn(&CopyStatus) -> u64| {
+        copies.iter().map(move |copy| {
+            let names = [("region", &*copy.region), ("table", copy.table.as_str())];
+            (labels(&names), value(copy))
+        })
+    };
+    text.gauges(
+        "hivemind_table_copy_bytes",
+        "The size of this node's cache of a table.",
+        samples(|copy| copy.bytes),
+    );
+    text.gauges(
+        "hivemind_table_copy_stale",
+        "1 if the cache gets no updates, because no voter answers.",
+        samples(|copy| copy.stale_since.is_some().into()),
+    );
 }

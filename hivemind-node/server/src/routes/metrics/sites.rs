@@ -6,7 +6,7 @@ use hivemind_api::model::MemberState;
 use hivemind_core::view::View;
 use hivemind_transport::LinkBytes;
 
-use super::text::{MetricType, MetricsText, labels};
+use super::text::{MetricsText, labels};
 use crate::conversions::state;
 use crate::state::member_metrics::{Limited, Ranked};
 
@@ -86,10 +86,5 @@ pub(super) fn write_bytes(
             .map(|(direction, count)| (labels(&[("site", &ship), ("direction", direction)]), count))
     });
     let help = "Bytes of the node's connections over the link of a ship, with IP and UDP headers. The sum over the nodes ashore is the traffic of that ship.";
-    text.family(
-        "hivemind_ship_bytes_total",
-        MetricType::Counter,
-        help,
-        samples,
-    );
+    text.counters("hivemind_ship_bytes_total", help, samples);
 }

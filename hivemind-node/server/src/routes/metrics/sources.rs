@@ -7,9 +7,11 @@ use std::time::Duration;
 use hivemind_api::model::MemberState;
 use hivemind_core::ProblemList;
 use hivemind_core::ids::{NodeId, PublicKey};
+use hivemind_core::machine::Machine;
 use hivemind_core::view::View;
 use hivemind_core::wire::member_info::MemberInfo;
 use hivemind_core::wire::region::RegionName;
+use hivemind_runtime::NodeHandle;
 use hivemind_sections::{Section as _, ServiceSection};
 use hivemind_services::catalog::has_all_configs;
 use imbl::OrdMap;
@@ -25,11 +27,19 @@ use crate::state::member_metrics::{Limited, MemberMetrics, PATH, RegionMetrics, 
 use crate::state::scrape_cache::{CachedFetch, GroupMetrics};
 
 /// A busy state machine must not delay the other metrics for longer.
-pub(super) const MACHINE_TIMEOUT: Duration = Duration::from_secs(1);
+const MACHINE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A voter that does not know the services asks this many members, so that one of them may fail.
 const SERVICE_SOURCES: usize = 2;
 /// The metrics of a member with all regions need less.
 const MAX_BYTES: usize = 8 << 20;
+
+/// `None` if the machine is busy, or has stopped.
+pub(super) async fn read_machine<T: Send + 'static>(
+    node: &NodeHandle,
+    read: impl FnOnce(&Machine) -> T + Send + 'static,
+) -> Option<T> {
+    timeout(MACHINE_TIMEOUT, node.query(read)).await.ok()?.ok()
+}
 
 /// The metrics of this node, without services.
 pub(super) async fn node_metrics(app: &AppState) -> MemberMetrics {
@@ -122,16 +132,7 @@ impl ClusterMetrics {
         for (&node, cached) in &asked {
             start(app, cached, move |app| fetch(app, node));
         }
-        let ephemeral = async {
-            timeout(
-                MACHINE_TIMEOUT,
-                app.handle
-                    .query(|machine| machine.queries().ephemeral_hosts()),
-            )
-            .await
-            .ok()?
-            .ok()?
-        };
+        let ephemeral = read_machine(&app.handle, |machine| machine.queries().ephemeral_hosts());
         let (own, ephemeral_hosts) = tokio::join!(own_metrics(app, &view), ephemeral);
         let mut members = vec![(view.node, Arc::new(own))];
         for (node, cached) in asked {
@@ -141,7 +142,7 @@ impl ClusterMetrics {
         let problems = app.scrape_cache.problems.answer().await;
         ClusterMetrics {
             view,
-            ephemeral_hosts,
+            ephemeral_hosts: ephemeral_hosts.flatten(),
             groups,
             problems,
             members,

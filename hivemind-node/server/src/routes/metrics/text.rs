@@ -36,24 +36,17 @@ impl MetricsText {
         let _ = writeln!(self.0, "{name}{labels} {value}");
     }
 
-    pub(super) fn single(
-        &mut self,
-        name: &str,
-        kind: MetricType,
-        help: &str,
-        labels: &str,
-        value: impl Display,
-    ) {
+    pub(super) fn single(&mut self, name: &str, kind: MetricType, help: &str, value: impl Display) {
         self.head(name, kind, help);
-        self.sample(name, labels, value);
+        self.sample(name, "", value);
     }
 
     pub(super) fn gauge(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, MetricType::Gauge, help, "", value);
+        self.single(name, MetricType::Gauge, help, value);
     }
 
     pub(super) fn counter(&mut self, name: &str, help: &str, value: impl Display) {
-        self.single(name, MetricType::Counter, help, "", value);
+        self.single(name, MetricType::Counter, help, value);
     }
 
     /// A metric with the [`labels`] and the value of each series. Writes nothing if there is none.
@@ -80,6 +73,15 @@ impl MetricsText {
         samples: impl IntoIterator<Item = (String, impl Display)>,
     ) {
         self.family(name, MetricType::Gauge, help, samples);
+    }
+
+    pub(super) fn counters(
+        &mut self,
+        name: &str,
+        help: &str,
+        samples: impl IntoIterator<Item = (String, impl Display)>,
+    ) {
+        self.family(name, MetricType::Counter, help, samples);
     }
 
     /// Histograms in seconds, one for each value of a label.
