@@ -31,7 +31,7 @@ use crate::pipeline::router::Router;
 use crate::settings::{HttpSettings, LateAddress, LiteNodes, SettingsRequest};
 use crate::state::credential_uses::CredentialUses;
 use crate::state::last_backup::LastBackup;
-use crate::state::{AppState, ShutdownSignal};
+use crate::state::{AppState, ServerOptions, ShutdownSignal};
 use crate::tls::browser_certificate::CertificateFiles;
 
 /// Why the HTTP server could not bind its address. Nothing listens.
@@ -67,19 +67,12 @@ pub struct HttpListener {
     listener: TcpListener,
     socket: Option<UnixSocket>,
     plaintext: Vec<TcpListener>,
-    has_plain_loopback: bool,
     /// `None` if another listener gets the connections to loopback.
     loopback: Option<TcpListener>,
     metrics_addresses: Vec<Box<dyn LateAddress>>,
-    last_backup: Arc<LastBackup>,
     settings: HttpSettings,
-    daemon: Option<mpsc::Sender<SettingsRequest>>,
-    lite: Option<Weak<dyn LiteNodes>>,
-    is_demo: bool,
     data_dir: Option<PathBuf>,
-    journal: Arc<Journal>,
-    credential_uses: Arc<CredentialUses>,
-    certificate_files: Option<CertificateFiles>,
+    options: ServerOptions,
 }
 
 impl HttpListener {
@@ -125,18 +118,11 @@ impl HttpListener {
             listener,
             socket: None,
             plaintext,
-            has_plain_loopback: false,
             loopback: None,
             metrics_addresses: Vec::new(),
-            last_backup: Arc::default(),
             settings,
-            daemon: None,
-            lite: None,
-            is_demo: false,
             data_dir: None,
-            journal: Arc::default(),
-            credential_uses: Arc::default(),
-            certificate_files: None,
+            options: ServerOptions::default(),
         })
     }
 
@@ -158,8 +144,8 @@ impl HttpListener {
     pub fn with_plain_loopback(mut self) -> Self {
         let main = self.settings.listen;
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, main.port()));
-        self.has_plain_loopback = accepts_remote_clients(main);
-        if self.has_plain_loopback
+        self.options.has_plain_loopback = accepts_remote_clients(main);
+        if self.options.has_plain_loopback
             && !covers(main, local)
             && !self.settings.plaintext.contains(&local)
         {
@@ -183,44 +169,36 @@ impl HttpListener {
 
     /// Passes the requests about settings files to a daemon. Otherwise, they are refused.
     #[must_use]
-    pub fn with_daemon(self, requests: mpsc::Sender<SettingsRequest>) -> Self {
-        HttpListener {
-            daemon: Some(requests),
-            ..self
-        }
+    pub fn with_daemon(mut self, requests: mpsc::Sender<SettingsRequest>) -> Self {
+        self.options.daemon = Some(requests);
+        self
     }
 
     /// Adds the routes by which the console of `hivemind-lite` controls its nodes. In its demo,
     /// the console also shows logs and runs without a credential.
     #[must_use]
-    pub fn with_lite(self, lite: Option<Weak<dyn LiteNodes>>, is_demo: bool) -> Self {
-        HttpListener {
-            lite,
-            is_demo,
-            ..self
-        }
+    pub fn with_lite(mut self, lite: Option<Weak<dyn LiteNodes>>, is_demo: bool) -> Self {
+        self.options.lite = lite;
+        self.options.is_demo = is_demo;
+        self
     }
 
     /// Keeps the timeline, the last uses of credentials, the time of the last backup and the switch
     /// from Consul in this data directory. Otherwise, they are only in memory.
     #[must_use]
-    pub fn with_data_dir(self, folder: &Path) -> Self {
-        HttpListener {
-            data_dir: Some(folder.to_owned()),
-            journal: Arc::new(Journal::open(folder.join(JOURNAL_FILE))),
-            credential_uses: Arc::new(CredentialUses::open(folder)),
-            last_backup: Arc::new(LastBackup::open(folder)),
-            ..self
-        }
+    pub fn with_data_dir(mut self, folder: &Path) -> Self {
+        self.data_dir = Some(folder.to_owned());
+        self.options.journal = Arc::new(Journal::open(folder.join(JOURNAL_FILE)));
+        self.options.credential_uses = Arc::new(CredentialUses::open(folder));
+        self.options.last_backup = Arc::new(LastBackup::open(folder));
+        self
     }
 
     /// Warns before the certificate in these files expires.
     #[must_use]
-    pub fn with_certificate_files(self, certificate_files: Option<CertificateFiles>) -> Self {
-        HttpListener {
-            certificate_files,
-            ..self
-        }
+    pub fn with_certificate_files(mut self, certificate_files: Option<CertificateFiles>) -> Self {
+        self.options.certificate_files = certificate_files;
+        self
     }
 
     /// The settings, with the ports that the system chose.
@@ -234,25 +212,17 @@ impl HttpListener {
         let address = self.settings.listen;
         let tasks = TaskTracker::new();
         let (stop, shutdown) = watch::channel(false);
-        let mut app = AppState::new(
-            handle.clone(),
-            self.settings,
-            web_hooks,
-            self.journal,
-            tasks.clone(),
-            ShutdownSignal(shutdown),
-        );
-        app.has_plain_loopback = self.has_plain_loopback;
-        app.last_backup = self.last_backup;
-        app.daemon = self.daemon;
-        app.lite = self.lite;
-        app.is_demo = self.is_demo;
-        app.credential_uses = self.credential_uses;
-        app.certificate_files = self.certificate_files;
         let (port_status_requests, status_requests) =
             mpsc::channel(role_ports::MAX_STATUS_REQUESTS);
-        app.port_status_requests = Some(port_status_requests);
-        let app = Arc::new(app);
+        let app = Arc::new(AppState::new(
+            handle.clone(),
+            self.settings,
+            self.options,
+            web_hooks,
+            port_status_requests,
+            tasks.clone(),
+            ShutdownSignal(shutdown),
+        ));
         // It has supervisors.
         tasks.spawn(watch_uses_and_ends(Arc::clone(&app)));
         let tunnels = handle.accept_tunnels();
@@ -317,45 +287,47 @@ impl HttpListener {
     }
 }
 
+/// Runs a task until the server stops, and starts it again whenever it ends.
+async fn supervise<F: Future<Output = ()>>(
+    app: &AppState,
+    job: &'static str,
+    task: impl Fn() -> F,
+) {
+    let mut shutdown = app.shutdown.clone();
+    let mut supervisor = app.handle.supervisor(job);
+    tokio::select! {
+        () = async { while supervisor.must_restart(task(), app.handle.stopping()).await {} } => {}
+        () = shutdown.stopped() => {}
+    }
+}
+
 /// Reports services without a healthy instance, and those of revoked credentials, until the server
 /// stops.
 async fn report_services(app: Arc<AppState>) {
-    let mut shutdown = app.shutdown.clone();
-    let mut of_revoked = app
-        .handle
-        .supervisor("looks for services of revoked credentials");
-    let mut of_lost = app
-        .handle
-        .supervisor("looks for services without a healthy instance");
-    let mut of_templates = app.handle.supervisor("reports stuck templates");
-    let report_templates = || {
+    let revoked = || revoked_services::report(&app.handle);
+    let templates = || {
         app.stuck_templates
             .follow(|symptoms| app.handle.report_symptoms("templates", symptoms))
     };
-    let mut of_requests = app.handle.supervisor("looks for failing requests");
-    let report_requests = || requests::report(&app.handle, &app.catalog);
-    let report_lost = || lost_services::report(app.handle.clone(), &app.catalog);
+    let failing = || requests::report(&app.handle, &app.catalog);
+    let lost = || lost_services::report(app.handle.clone(), &app.catalog);
     tokio::select! {
-        () = async { while of_revoked.must_restart(revoked_services::report(&app.handle), app.handle.stopping()).await {} } => {}
-        () = async { while of_templates.must_restart(report_templates(), app.handle.stopping()).await {} } => {}
-        () = async { while of_requests.must_restart(report_requests(), app.handle.stopping()).await {} } => {}
-        () = async { while of_lost.must_restart(report_lost(), app.handle.stopping()).await {} } => {}
-        () = shutdown.stopped() => {}
+        () = supervise(&app, "looks for services of revoked credentials", revoked) => {}
+        () = supervise(&app, "reports stuck templates", templates) => {}
+        () = supervise(&app, "looks for failing requests", failing) => {}
+        () = supervise(&app, "looks for services without a healthy instance", lost) => {}
     }
 }
 
 /// Reports full listeners until the server stops.
 async fn report_shortages(app: Arc<AppState>) {
-    let mut shutdown = app.shutdown.clone();
-    let mut supervisor = app.handle.supervisor("reports full listeners");
-    let report = |problem| {
+    let report = |problem: Option<String>| {
         app.handle
             .set_problems_of("listeners", ProblemKind::Role, problem)
     };
-    tokio::select! {
-        () = async { while supervisor.must_restart(app.admission.monitor(report), app.handle.stopping()).await {} } => {}
-        () = shutdown.stopped() => report(None),
-    }
+    let monitor = || app.admission.monitor(report);
+    supervise(&app, "reports full listeners", monitor).await;
+    report(None);
 }
 
 /// Whether a wildcard listener gets the connections to `address`. The kernel then refuses a second
@@ -366,33 +338,7 @@ fn covers(listener: SocketAddr, address: SocketAddr) -> bool {
         && listener.is_ipv4() == address.is_ipv4()
 }
 
-/// Calls `bind` until it succeeds. Meanwhile, `hivemind problems` reports its error for this part
-/// of the node. `None` if the server stops first.
-async fn bind_when_possible(
-    app: &AppState,
-    part: &str,
-    kind: ProblemKind,
-    bind: impl Fn() -> Result<TcpListener, String>,
-) -> Option<TcpListener> {
-    let mut shutdown = app.shutdown.clone();
-    loop {
-        let bound = bind();
-        app.handle
-            .set_problems_of(part, kind, bound.as_ref().err().cloned());
-        match bound {
-            Ok(socket) => return Some(socket),
-            Err(_)
-                if timeout(Duration::from_secs(1), shutdown.stopped())
-                    .await
-                    .is_ok() =>
-            {
-                return None;
-            }
-            Err(_) => {}
-        }
-    }
-}
-
+/// Tries to bind the address until that succeeds. Meanwhile, `hivemind problems` reports the error.
 async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
     let bind = || {
         let address = address.find().map_err(|error| {
@@ -404,15 +350,24 @@ async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
             )
         })
     };
-    let Some(socket) = bind_when_possible(
-        &app,
-        &format!("metrics at {address:?}"),
-        ProblemKind::Settings,
-        bind,
-    )
-    .await
-    else {
-        return;
+    let part = format!("metrics at {address:?}");
+    let mut shutdown = app.shutdown.clone();
+    let socket = loop {
+        let bound = bind();
+        app.handle.set_problems_of(
+            part.as_str(),
+            ProblemKind::Settings,
+            bound.as_ref().err().cloned(),
+        );
+        if let Ok(socket) = bound {
+            break socket;
+        }
+        if timeout(Duration::from_secs(1), shutdown.stopped())
+            .await
+            .is_ok()
+        {
+            return;
+        }
     };
     let api = Api::Metrics(Arc::new(Router::of_metrics()));
     accept_connections(Listener::Plaintext(socket), app, api).await;
@@ -420,36 +375,22 @@ async fn serve_metrics(app: Arc<AppState>, address: Box<dyn LateAddress>) {
 
 /// Reports the uses of credentials, and warns of expiries, until the server stops.
 async fn watch_uses_and_ends(app: Arc<AppState>) {
-    let mut shutdown = app.shutdown.clone();
-    let mut of_uses = app.handle.supervisor("reports the uses of credentials");
-    let mut of_ends = app.handle.supervisor("watches end dates");
     tokio::select! {
-        () = async { while of_uses.must_restart(use_reports::run(&app), app.handle.stopping()).await {} } => {}
-        () = async { while of_ends.must_restart(expiry::watch(&app), app.handle.stopping()).await {} } => {}
-        () = shutdown.stopped() => {}
+        () = supervise(&app, "reports the uses of credentials", || use_reports::run(&app)) => {}
+        () = supervise(&app, "watches end dates", || expiry::watch(&app)) => {}
     }
     use_reports::save(&app).await;
 }
 
 async fn declare_datacenter(app: Arc<AppState>, datacenter: HostDatacenter) {
-    let mut shutdown = app.shutdown.clone();
-    let mut supervisor = app.handle.supervisor("declares the datacenter");
     let declare = || own_datacenter::declare(&app.handle, &datacenter);
-    tokio::select! {
-        () = async { while supervisor.must_restart(declare(), app.handle.stopping()).await {} } => {}
-        () = shutdown.stopped() => {}
-    }
+    supervise(&app, "declares the datacenter", declare).await;
 }
 
 /// Fills the history until the server stops.
 async fn record_history(app: Arc<AppState>) {
-    let mut shutdown = app.shutdown.clone();
-    let mut supervisor = app.handle.supervisor("records the history of events");
     let record = || history::record(&app.handle, &app.catalog, &app.history);
-    tokio::select! {
-        () = async { while supervisor.must_restart(record(), app.handle.stopping()).await {} } => {}
-        () = shutdown.stopped() => {}
-    }
+    supervise(&app, "records the history of events", record).await;
 }
 
 /// The settings for the webhooks of a node whose server has these settings.

@@ -73,6 +73,19 @@ impl ShutdownSignal {
     }
 }
 
+/// What a listener collects for the [`AppState`], besides the settings.
+#[derive(Debug, Default)]
+pub(crate) struct ServerOptions {
+    pub(crate) has_plain_loopback: bool,
+    pub(crate) daemon: Option<mpsc::Sender<SettingsRequest>>,
+    pub(crate) lite: Option<Weak<dyn LiteNodes>>,
+    pub(crate) is_demo: bool,
+    pub(crate) journal: Arc<Journal>,
+    pub(crate) credential_uses: Arc<CredentialUses>,
+    pub(crate) last_backup: Arc<LastBackup>,
+    pub(crate) certificate_files: Option<CertificateFiles>,
+}
+
 /// The shared state of an HTTP server.
 pub(crate) struct AppState {
     pub(crate) handle: NodeHandle,
@@ -104,7 +117,7 @@ pub(crate) struct AppState {
     /// `None` unless a daemon runs the server.
     pub(crate) daemon: Option<mpsc::Sender<SettingsRequest>>,
     /// Asks the task that serves the ports of a role about them.
-    pub(crate) port_status_requests: Option<mpsc::Sender<oneshot::Sender<ConsulHost>>>,
+    pub(crate) port_status_requests: mpsc::Sender<oneshot::Sender<ConsulHost>>,
     /// The last known decision. `None` without standby.
     pub(crate) consul_switch: watch::Sender<Option<Arc<ConsulSwitch>>>,
     /// `None` unless `hivemind-lite` runs the server.
@@ -122,8 +135,9 @@ impl AppState {
     pub(crate) fn new(
         handle: NodeHandle,
         settings: HttpSettings,
+        options: ServerOptions,
         web_hooks: WebHookDeliveries,
-        journal: Arc<Journal>,
+        port_status_requests: mpsc::Sender<oneshot::Sender<ConsulHost>>,
         tasks: TaskTracker,
         shutdown: ShutdownSignal,
     ) -> Self {
@@ -141,7 +155,7 @@ impl AppState {
         let history = Arc::new(History::new(
             limits.event_history,
             handle.wall_time(),
-            journal,
+            options.journal,
         ));
         let connections = Arc::new(OpenConnections::default());
         let rate_limiter = if limits.has_rate_limit() {
@@ -151,10 +165,10 @@ impl AppState {
         };
         AppState {
             catalog: SharedCatalog::new(handle.clone()),
-            credential_uses: Arc::default(),
-            certificate_files: None,
-            lite: None,
-            is_demo: false,
+            credential_uses: options.credential_uses,
+            certificate_files: options.certificate_files,
+            lite: options.lite,
+            is_demo: options.is_demo,
             handle,
             history,
             counters: HttpCounters::default(),
@@ -170,12 +184,12 @@ impl AppState {
             tasks,
             web_hooks,
             shutdown,
-            has_plain_loopback: false,
-            last_backup: Arc::default(),
+            has_plain_loopback: options.has_plain_loopback,
+            last_backup: options.last_backup,
             scrape_cache: ScrapeCache::default(),
             stuck_templates: StuckTemplates::default(),
-            daemon: None,
-            port_status_requests: None,
+            daemon: options.daemon,
+            port_status_requests,
             consul_switch: watch::Sender::default(),
             rate_limiter: Mutex::new(rate_limiter),
             settings,

@@ -121,12 +121,6 @@ fn advice(member: &MemberInfo) -> &'static str {
 
 async fn ask_own_ports(request: &RequestContext) -> Option<ConsulHost> {
     let (reply, answer) = oneshot::channel();
-    request
-        .app
-        .port_status_requests
-        .as_ref()?
-        .send(reply)
-        .await
-        .ok()?;
+    request.app.port_status_requests.send(reply).await.ok()?;
     answer.await.ok()
 }
