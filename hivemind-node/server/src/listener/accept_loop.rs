@@ -17,6 +17,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::connection::Connection;
 use super::unix_socket::UnixSocket;
+use crate::client_addr::ClientAddr;
 use crate::limits::admission::Shortage;
 use crate::pipeline::{Api, RequestPipeline};
 use crate::request::connection_slot::ConnectionSlot;
@@ -45,26 +46,25 @@ pub(crate) enum Listener {
 impl Listener {
     /// Waits for the next connection. Cancel safe.
     async fn accept(&mut self) -> io::Result<Connection> {
-        match self {
-            Listener::Tcp(listener, tls) => listener
-                .accept()
-                .await
-                .map(|(stream, client)| Connection::Tcp(stream, client, tls.clone())),
-            Listener::Plaintext(listener) => listener
-                .accept()
-                .await
-                .map(|(stream, client)| Connection::Plaintext(stream, client)),
-            Listener::Unix(socket) => socket
-                .listener
-                .accept()
-                .await
-                .map(|(stream, _)| Connection::Unix(stream)),
+        Ok(match self {
+            Listener::Tcp(listener, tls) => {
+                let (stream, client) = listener.accept().await?;
+                match tls {
+                    Some(acceptor) => Connection::Tls(stream, client, acceptor.clone()),
+                    None => Connection::Plain(stream, ClientAddr::Tcp(client)),
+                }
+            }
+            Listener::Plaintext(listener) => {
+                let (stream, client) = listener.accept().await?;
+                Connection::Plain(stream, ClientAddr::Plaintext(client))
+            }
+            Listener::Unix(socket) => Connection::Unix(socket.listener.accept().await?.0),
             Listener::Members(tunnels) => match tunnels.recv().await {
-                Some(tunnel) => Ok(Connection::Member(Box::new(tunnel))),
+                Some(tunnel) => Connection::Member(Box::new(tunnel)),
                 // Another server of the node gets them now.
                 None => std::future::pending().await,
             },
-        }
+        })
     }
 
     fn restore_socket(&mut self, app: &AppState) {

@@ -40,9 +40,10 @@ fn configure(stream: &TcpStream) {
 
 /// An accepted connection.
 pub(crate) enum Connection {
-    Tcp(TcpStream, SocketAddr, Option<TlsAcceptor>),
-    /// A connection to one of the addresses for plain HTTP.
-    Plaintext(TcpStream, SocketAddr),
+    /// A connection to a listener with TLS.
+    Tls(TcpStream, SocketAddr, TlsAcceptor),
+    /// A connection to a listener with plain HTTP.
+    Plain(TcpStream, ClientAddr),
     Unix(UnixStream),
     /// A tunnel of another member.
     Member(Box<Tunnel>),
@@ -66,24 +67,13 @@ impl Connection {
 
     async fn open(self, pipeline: RequestPipeline) -> Option<HttpConnection> {
         match self {
-            Connection::Tcp(stream, client, tls) => {
+            Connection::Tls(stream, client, acceptor) => {
                 configure(&stream);
-                match tls {
-                    Some(acceptor) => Box::pin(open_tls(stream, client, acceptor, pipeline)).await,
-                    None => Some(HttpConnection::plain(
-                        stream,
-                        ClientAddr::Tcp(client),
-                        pipeline,
-                    )),
-                }
+                Box::pin(open_tls(stream, client, acceptor, pipeline)).await
             }
-            Connection::Plaintext(stream, client) => {
+            Connection::Plain(stream, client) => {
                 configure(&stream);
-                Some(HttpConnection::plain(
-                    stream,
-                    ClientAddr::Plaintext(client),
-                    pipeline,
-                ))
+                Some(HttpConnection::plain(stream, client, pipeline))
             }
             Connection::Member(tunnel) => {
                 let client = ClientAddr::Member(tunnel.peer);

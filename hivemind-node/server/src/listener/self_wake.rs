@@ -24,8 +24,6 @@ enum State {
 
 struct Relay(Mutex<State>);
 
-impl Relay {}
-
 impl Wake for Relay {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();

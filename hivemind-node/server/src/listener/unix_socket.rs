@@ -118,14 +118,11 @@ fn remove_stale_socket(path: &Path) -> Result<(), UnixSocketError> {
         Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
             std::fs::remove_file(path).map_err(system_error)
         }
-        Ok(()) => Err(UnixSocketError::InUse {
+        // `WouldBlock` means that a process listens, and its queue is full.
+        Err(error) if error.kind() != io::ErrorKind::WouldBlock => Err(system_error(error)),
+        Ok(()) | Err(_) => Err(UnixSocketError::InUse {
             path: path.to_owned(),
         }),
-        // Its queue is full.
-        Err(error) if error.kind() == io::ErrorKind::WouldBlock => Err(UnixSocketError::InUse {
-            path: path.to_owned(),
-        }),
-        Err(error) => Err(system_error(error)),
     }
 }
 

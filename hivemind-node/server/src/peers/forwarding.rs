@@ -224,20 +224,17 @@ impl Forwardable {
         *message.method_mut() = self.method.clone();
         let view = request.app.handle.view().ok_or(CallError::NoView)?;
         *message.uri_mut() = self.uri.clone();
-        *message.headers_mut() = without_hop_headers(request.headers.clone());
-        message.headers_mut().extend(
+        let headers = message.headers_mut();
+        *headers = without_hop_headers(request.headers.clone());
+        headers.extend(
             view.site()
                 .and_then(|site| HeaderValue::from_str(site).ok())
                 .map(|site| (SITE, site)),
         );
         // The body may have been converted to UTF-8.
-        message.headers_mut().remove(header::CONTENT_LENGTH);
-        message
-            .headers_mut()
-            .insert(header::CONNECTION, HeaderValue::from_static("close"));
-        message
-            .headers_mut()
-            .extend(credential.map(|credential| (header::AUTHORIZATION, credential.clone())));
+        headers.remove(header::CONTENT_LENGTH);
+        headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
+        headers.extend(credential.map(|credential| (header::AUTHORIZATION, credential.clone())));
         let is_file = matches!(self.operation.response, ResponseBody::Text(_));
         let limit = if is_file {
             FILE_TIMEOUT

@@ -172,20 +172,17 @@ impl RequestPipeline {
                 }
             };
         }
-        if method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some() {
-            response.headers_mut().remove(header::CONTENT_LENGTH);
-            response
-                .headers_mut()
-                .insert(header::CONNECTION, HeaderValue::from_static("close"));
-        } else if !exchange.upload.is_complete() {
-            response
-                .headers_mut()
-                .insert(header::CONNECTION, HeaderValue::from_static("close"));
+        let ends_connection =
+            method == Method::HEAD && response.extensions().get::<EndsConnection>().is_some();
+        let headers = response.headers_mut();
+        if ends_connection {
+            headers.remove(header::CONTENT_LENGTH);
+        }
+        if ends_connection || !exchange.upload.is_complete() {
+            headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
         } else if may_continue {
-            response
-                .headers_mut()
-                .insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
-            response.headers_mut().insert(
+            headers.insert(header::CONNECTION, HeaderValue::from_static("keep-alive"));
+            headers.insert(
                 const { HeaderName::from_static("keep-alive") },
                 HeaderValue::from_static(KEEP_ALIVE),
             );
