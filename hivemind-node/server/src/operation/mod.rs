@@ -30,6 +30,19 @@ pub(crate) enum Method {
     Options,
 }
 
+impl Method {
+    /// The names that a request can use, the main one first.
+    pub(crate) fn names(self) -> &'static [&'static str] {
+        match self {
+            Method::Get => &["GET", "HEAD"],
+            Method::Post => &["POST"],
+            Method::Put => &["PUT"],
+            Method::Delete => &["DELETE"],
+            Method::Options => &["OPTIONS"],
+        }
+    }
+}
+
 /// Returns the schema of a JSON body.
 pub(crate) type SchemaOf = fn(&mut SchemaGenerator) -> Schema;
 

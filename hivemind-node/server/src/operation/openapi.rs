@@ -8,7 +8,7 @@ use schemars::generate::SchemaSettings;
 use schemars::{Schema, SchemaGenerator};
 use serde_json::{Map, Value, json};
 
-use super::{Method, Operation, RequestBody, ResponseBody};
+use super::{Operation, RequestBody, ResponseBody};
 use crate::query::parameter::{DRY_RUN, KNOWN_REVISION, RECORD_CONSISTENCY};
 use crate::request::response::{self, CONTENT_TYPE, EVENT_STREAM_TYPE};
 use crate::state::request_id::REQUEST_ID;
@@ -38,7 +38,7 @@ pub(crate) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
         paths
             .entry(operation.path.replace("{*", "{"))
             .or_default()
-            .insert(method_name(operation.method).to_owned(), description);
+            .insert(operation.method.names()[0].to_lowercase(), description);
     }
     // The types of stream events, which no response schema mentions.
     generator.subschema_for::<model::LoggedEvent>();
@@ -83,16 +83,6 @@ fn describe_defaults(schema: &mut Value) {
         {
             *text += &format!(" Default: `{default}`.");
         }
-    }
-}
-
-fn method_name(method: Method) -> &'static str {
-    match method {
-        Method::Get => "get",
-        Method::Post => "post",
-        Method::Put => "put",
-        Method::Delete => "delete",
-        Method::Options => "options",
     }
 }
 

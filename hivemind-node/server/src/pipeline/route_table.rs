@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use axum::http::{self, HeaderValue};
 use percent_encoding::percent_decode_str;
 
-use crate::operation::{Method, Route};
+use crate::operation::Route;
 
 /// The routes of a listener, by the patterns of their paths.
 pub(crate) struct RouteTable(matchit::Router<Vec<&'static Route>>);
@@ -21,16 +21,6 @@ pub(crate) enum Found {
     /// The path has only other methods. This is the value of the header `Allow`.
     OtherMethods(HeaderValue),
     Nothing,
-}
-
-fn names_of(method: Method) -> &'static [&'static str] {
-    match method {
-        Method::Get => &["GET", "HEAD"],
-        Method::Post => &["POST"],
-        Method::Put => &["PUT"],
-        Method::Delete => &["DELETE"],
-        Method::Options => &["OPTIONS"],
-    }
 }
 
 impl RouteTable {
@@ -62,11 +52,11 @@ impl RouteTable {
         let routes = matched.value;
         let Some(route) = routes
             .iter()
-            .find(|route| names_of(route.operation.method).contains(&method.as_str()))
+            .find(|route| route.operation.method.names().contains(&method.as_str()))
         else {
             let allowed: Vec<&str> = routes
                 .iter()
-                .flat_map(|route| names_of(route.operation.method))
+                .flat_map(|route| route.operation.method.names())
                 .copied()
                 .collect();
             return Found::OtherMethods(

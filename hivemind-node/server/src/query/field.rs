@@ -42,6 +42,24 @@ impl<T> Field<T> {
     }
 }
 
+/// A field that is `false` by default.
+const fn flag(name: &'static str, description: &'static str) -> Field<bool> {
+    Field {
+        parameter: Parameter::in_query(name, description, &[Flag]),
+        parse: |text| choice(text, [("false", false), ("true", true)]),
+        default: || false,
+    }
+}
+
+/// A field that is empty by default.
+const fn any_text(name: &'static str, description: &'static str) -> Field<String> {
+    Field {
+        parameter: Parameter::in_query(name, description, &[]),
+        parse: |text| Ok(text.to_owned()),
+        default: String::new,
+    }
+}
+
 pub(crate) const AFTER_POSITION: Field<Option<Cursor>> = Field {
     parameter: Parameter::in_query(
         "after",
@@ -98,25 +116,15 @@ pub(crate) const LIMIT: Field<usize> = Field {
     default: || usize::from(MAX_PAGE),
 };
 
-pub(crate) const ALLOW_PARTIAL: Field<bool> = Field {
-    parameter: Parameter::in_query(
-        hivemind_api::ALLOW_PARTIAL,
-        "Skip the keys for which the client has no grant, instead of returning status 403. A page of keys always skips them, and has `left_out`.",
-        &[Flag],
-    ),
-    parse: |text| choice(text, [("false", false), ("true", true)]),
-    default: || false,
-};
+pub(crate) const ALLOW_PARTIAL: Field<bool> = flag(
+    hivemind_api::ALLOW_PARTIAL,
+    "Skip the keys for which the client has no grant, instead of returning status 403. A page of keys always skips them, and has `left_out`.",
+);
 
-pub(crate) const CHECKED: Field<bool> = Field {
-    parameter: Parameter::in_query(
-        "checked",
-        "Keep the results of the checks, because the route `check` has just renewed them.",
-        &[Flag],
-    ),
-    parse: |text| choice(text, [("false", false), ("true", true)]),
-    default: || false,
-};
+pub(crate) const CHECKED: Field<bool> = flag(
+    "checked",
+    "Keep the results of the checks, because the route `check` has just renewed them.",
+);
 
 pub(crate) const TO_SERVICE: Field<Option<String>> = Field {
     parameter: Parameter::in_query(
@@ -191,15 +199,10 @@ fn seconds_of_requests(text: &str) -> Result<u32, String> {
     }
 }
 
-pub(crate) const DOWN: Field<bool> = Field {
-    parameter: Parameter::in_query(
-        "down",
-        "Include what the hosts that are down have published last.",
-        &[Flag],
-    ),
-    parse: |text| choice(text, [("false", false), ("true", true)]),
-    default: || false,
-};
+pub(crate) const DOWN: Field<bool> = flag(
+    "down",
+    "Include what the hosts that are down have published last.",
+);
 
 pub(crate) const PORT: Field<u16> = Field {
     parameter: Parameter::in_query(
@@ -224,15 +227,10 @@ pub(crate) const PREFIX: Field<String> = Field {
     default: String::new,
 };
 
-pub(crate) const ONE_KEY: Field<String> = Field {
-    parameter: Parameter::in_query(
-        "key",
-        "Only this key, in place of `prefix`. With `revision`, also each version in its history.",
-        &[],
-    ),
-    parse: |text| Ok(text.to_owned()),
-    default: String::new,
-};
+pub(crate) const ONE_KEY: Field<String> = any_text(
+    "key",
+    "Only this key, in place of `prefix`. With `revision`, also each version in its history.",
+);
 
 pub(crate) const FROM: Field<Option<Start>> = Field {
     parameter: Parameter::in_query(
@@ -269,21 +267,10 @@ pub(crate) const UNTIL: Field<Option<Start>> = Field {
     default: || None,
 };
 
-pub(crate) const HOST: Field<String> = Field {
-    parameter: Parameter::in_query("host", "Only what concerns this host.", &[]),
-    parse: |text| Ok(text.to_owned()),
-    default: String::new,
-};
+pub(crate) const HOST: Field<String> = any_text("host", "Only what concerns this host.");
 
-pub(crate) const SERVICE: Field<String> = Field {
-    parameter: Parameter::in_query(
-        "service",
-        "Only what concerns this service or application.",
-        &[],
-    ),
-    parse: |text| Ok(text.to_owned()),
-    default: String::new,
-};
+pub(crate) const SERVICE: Field<String> =
+    any_text("service", "Only what concerns this service or application.");
 
 pub(crate) const KIND: Field<String> = Field {
     parameter: Parameter::in_query(
