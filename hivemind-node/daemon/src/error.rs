@@ -70,6 +70,11 @@ pub enum ExitStatus {
 }
 
 impl DaemonError {
+    /// Converts the error of the operating system for a resource.
+    pub(crate) fn system(resource: &'static str) -> impl Fn(std::io::Error) -> Self {
+        move |source| DaemonError::System { resource, source }
+    }
+
     /// The exit status of the process.
     pub fn exit_status(&self) -> ExitStatus {
         match self {

@@ -71,21 +71,16 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The main function of `hivemind-node`.
 pub fn main() -> ExitCode {
     let args = Args::parse();
-    let result = match tokio::runtime::Builder::new_multi_thread()
+    let result = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-    {
-        Ok(runtime) => {
+        .map_err(DaemonError::system("threads"))
+        .and_then(|runtime| {
             let result = runtime.block_on(run(&args.config));
             // A DNS lookup of a seed may still block a thread. Do not wait for it.
             hivemind_runtime::shut_down_promptly(runtime);
             result
-        }
-        Err(source) => Err(DaemonError::System {
-            resource: "threads",
-            source,
-        }),
-    };
+        });
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -129,10 +124,7 @@ pub fn node_builder(settings: &NodeSettings) -> NodeBuilder {
 /// [`DaemonError`].
 pub async fn run(config: &Path) -> Result<(), DaemonError> {
     let loaded = EffectiveSettings::load(config)?;
-    let log = LogHandle::start(loaded.settings.log).map_err(|source| DaemonError::System {
-        resource: "threads",
-        source,
-    })?;
+    let log = LogHandle::start(loaded.settings.log).map_err(DaemonError::system("threads"))?;
     loaded.log_warnings();
     drop(loaded);
     let result = run_until_stopped(config, &log).await;
@@ -151,10 +143,7 @@ enum NodeEnd {
 async fn run_until_stopped(config: &Path, log: &LogHandle) -> Result<(), DaemonError> {
     hivemind_server::raise_file_limit();
     let notifier = ServiceNotifier::from_environment();
-    let mut signals = Signals::new().map_err(|source| DaemonError::System {
-        resource: "signal handlers",
-        source,
-    })?;
+    let mut signals = Signals::new().map_err(DaemonError::system("signal handlers"))?;
     let mut former: Option<Box<RunningSettings>> = None;
     while let NodeEnd::StartsAgain(running) =
         run_node(config, former.as_deref(), log, &notifier, &mut signals).await?
@@ -178,10 +167,7 @@ async fn run_node(
     log.set_level(prepared.settings.log.level);
     let mut settings = prepared.settings.clone();
     let refused_votes = ephemeral::remove_votes(&mut settings);
-    let protocol = ProtocolRuntime::start().map_err(|source| DaemonError::System {
-        resource: "threads",
-        source,
-    })?;
+    let protocol = ProtocolRuntime::start().map_err(DaemonError::system("threads"))?;
     let builder = prepared.offline.apply_to(node_builder(&settings));
     let node = builder
         .site(prepared.site.clone())
@@ -220,7 +206,7 @@ async fn run_node(
     );
     let site_notices = site_notices::log(&node, prepared.site.clone());
     let mut daemon = Daemon {
-        running: RunningSettings::new(config, prepared),
+        running: RunningSettings::new(prepared),
         log: log.clone(),
         notifier,
     };
@@ -359,7 +345,7 @@ fn bind_http(
         park_web_hooks_after,
         socket,
     } = &settings.http;
-    let http = HttpSettings {
+    let mut http = HttpSettings {
         listen: *listen,
         anonymous: *anonymous,
         plaintext: plaintext.clone(),
@@ -376,11 +362,8 @@ fn bind_http(
         metrics,
         ..HttpSettings::default()
     };
-    let http = match prepared.certificate.clone() {
-        Some(files) => HttpSettings {
-            tls: Some(files.tls(handle)),
-            ..http
-        },
+    http.tls = match prepared.certificate.clone() {
+        Some(files) => Some(files.tls(handle)),
         None if accepts_remote_clients(http.listen) => {
             let addresses = settings
                 .addresses
@@ -392,18 +375,13 @@ fn bind_http(
                 .into_iter()
                 .chain(allowed_hosts.clone())
                 .chain(addresses.map(|ip| ip.to_string()));
-            let tls = tls_for_browsers(handle, &settings.data_dir, names);
-            HttpSettings {
-                tls: Some(tls),
-                ..http
-            }
+            Some(tls_for_browsers(handle, &settings.data_dir, names))
         }
-        None => http,
+        None => None,
     };
     let listener = HttpListener::bind(http)?
         .with_socket(socket)?
-        .with_data_dir(&settings.data_dir);
-    let listener = listener
+        .with_data_dir(&settings.data_dir)
         .with_certificate_files(prepared.certificate.clone())
         .with_plain_loopback();
     let listener = prepared
@@ -452,7 +430,7 @@ impl Daemon<'_> {
         let mut is_ready = false;
         let mut member_timeout = std::pin::pin!(sleep(MEMBER_TIMEOUT));
         let mut data_folder_check = std::pin::pin!(data_folder_check::run(
-            self.running.settings.data_dir.clone(),
+            self.running.in_use.settings.data_dir.clone(),
             handle
         ));
         let mut watchdog_timer = self.notifier.watchdog_timer();
@@ -507,7 +485,7 @@ impl Daemon<'_> {
 
     /// Announces a restart, so that the cluster keeps the node's DNS names for the grace period.
     async fn announce_restart(&self, handle: &NodeHandle) {
-        let grace = self.running.settings.restart_grace;
+        let grace = self.running.in_use.settings.restart_grace;
         let status = handle.status().machine;
         if grace.is_zero() || status.phase != Phase::Member {
             return;

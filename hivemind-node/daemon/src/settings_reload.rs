@@ -1,25 +1,18 @@
 //! Reloads the settings while the daemon runs.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
 use hivemind_api::model::{DaemonSetting, Reloaded, SettingChange};
 use hivemind_core::ids::NodeName;
 use hivemind_core::problem::ProblemKind;
-use hivemind_core::wire::site::SiteName;
 use hivemind_runtime::NodeHandle;
 use hivemind_sections::PublisherRules;
-use hivemind_server::CertificateFiles;
-use hivemind_services::web_hooks::HttpProxy;
 use thiserror::Error;
 
 use super::LogHandle;
 use crate::roles::{PUBLISHERS, set_publishers};
-use crate::settings_file::offline::OfflineSettings;
 use crate::settings_file::schema::WEB_HOOK_PROXY;
-use crate::settings_file::{
-    EffectiveSettings, MetricsAddress, NodeSettings, SettingsFileError, SettingsSources,
-};
+use crate::settings_file::{EffectiveSettings, NodeSettings, SettingsFileError, SettingsSources};
 
 /// Why a reload failed. The old settings stay in effect.
 #[derive(Debug, Error)]
@@ -52,15 +45,9 @@ impl ReloadError {
 
 /// The settings that a daemon uses.
 pub(super) struct RunningSettings {
-    config: PathBuf,
-    /// The texts at the start, or at the last successful reload.
-    sources: SettingsSources,
-    pub(super) settings: NodeSettings,
-    site: Option<SiteName>,
-    certificate: Option<CertificateFiles>,
-    metrics_listen: Vec<MetricsAddress>,
-    web_hook_proxy: Option<HttpProxy>,
-    offline: OfflineSettings,
+    /// Those of the start, with what reloads have applied since. Its `sources` are the texts of the
+    /// last successful reload, and its `values` have moved to the next field.
+    pub(super) in_use: EffectiveSettings,
     /// The value of each setting in TOML.
     values: BTreeMap<String, String>,
 }
@@ -82,23 +69,14 @@ fn by_path(values: Vec<DaemonSetting>) -> BTreeMap<String, String> {
 }
 
 impl RunningSettings {
-    pub(super) fn new(config: &Path, started_with: EffectiveSettings) -> Self {
-        RunningSettings {
-            config: config.to_owned(),
-            sources: started_with.sources,
-            settings: started_with.settings,
-            site: started_with.site,
-            certificate: started_with.certificate,
-            metrics_listen: started_with.metrics_listen,
-            web_hook_proxy: started_with.web_hook_proxy,
-            offline: started_with.offline,
-            values: by_path(started_with.values),
-        }
+    pub(super) fn new(mut in_use: EffectiveSettings) -> Self {
+        let values = by_path(std::mem::take(&mut in_use.values));
+        RunningSettings { in_use, values }
     }
 
     fn load(&self) -> Result<EffectiveSettings, ReloadError> {
-        let new = EffectiveSettings::load(&self.config)?.complete()?;
-        if new.settings.name != self.settings.name {
+        let new = EffectiveSettings::load(self.in_use.sources.config())?.complete()?;
+        if new.settings.name != self.in_use.settings.name {
             let origin = new
                 .values
                 .into_iter()
@@ -107,7 +85,7 @@ impl RunningSettings {
                 .unwrap_or_default();
             return Err(ReloadError::Renamed {
                 origin,
-                name: self.settings.name.clone(),
+                name: self.in_use.settings.name.clone(),
                 new_name: new.settings.name,
             });
         }
@@ -117,20 +95,20 @@ impl RunningSettings {
     /// The texts with which the node starts again automatically. An edit that a reload would refuse
     /// must not end the daemon.
     pub(super) fn sources_for_next_start(&self) -> SettingsSources {
-        match EffectiveSettings::load(&self.config) {
+        match EffectiveSettings::load(self.in_use.sources.config()) {
             Ok(new)
-                if new.settings.name == self.settings.name
-                    && new.settings.data_dir == self.settings.data_dir =>
+                if new.settings.name == self.in_use.settings.name
+                    && new.settings.data_dir == self.in_use.settings.data_dir =>
             {
                 new.sources
             }
-            Ok(_) | Err(_) => self.sources.clone(),
+            Ok(_) | Err(_) => self.in_use.sources.clone(),
         }
     }
 
     /// The settings that the daemon would use after a restart.
     pub(super) fn current(&self) -> Result<Vec<DaemonSetting>, String> {
-        Ok(EffectiveSettings::load(&self.config)
+        Ok(EffectiveSettings::load(self.in_use.sources.config())
             .map_err(|error| error.to_string())?
             .values)
     }
@@ -141,21 +119,23 @@ impl RunningSettings {
     }
 
     fn needs_restart(&self, new: &EffectiveSettings) -> Vec<String> {
-        let site = (self.site != new.site).then(|| "site".to_owned());
-        let certificate =
-            (self.certificate != new.certificate).then(|| "http.certificate".to_owned());
-        let metrics =
-            (self.metrics_listen != new.metrics_listen).then(|| "http.metrics_listen".to_owned());
-        let proxy = (self.web_hook_proxy != new.web_hook_proxy).then(|| WEB_HOOK_PROXY.to_owned());
-        self.settings
-            .needs_restart(&new.settings)
-            .into_iter()
-            .chain(site)
-            .chain(certificate)
-            .chain(metrics)
-            .chain(proxy)
-            .chain(self.offline.changes(&new.offline))
-            .collect()
+        let old = &self.in_use;
+        let others = [
+            ("site", old.site != new.site),
+            ("http.certificate", old.certificate != new.certificate),
+            (
+                "http.metrics_listen",
+                old.metrics_listen != new.metrics_listen,
+            ),
+            (WEB_HOOK_PROXY, old.web_hook_proxy != new.web_hook_proxy),
+        ];
+        let mut changed = old.settings.needs_restart(&new.settings);
+        for (setting, differs) in others.into_iter().chain(old.offline.changes(&new.offline)) {
+            if differs {
+                changed.push(setting.to_owned());
+            }
+        }
+        changed
     }
 
     fn changes(&self, new: &EffectiveSettings) -> Reloaded {
@@ -200,7 +180,7 @@ impl RunningSettings {
     /// Gives the roles their changed `publishers`. For a role that has not started, the change
     /// waits for a restart or the next reload.
     async fn reload_publishers(&mut self, new: &NodeSettings, node: &NodeHandle) {
-        for (role, running) in &mut self.settings.roles {
+        for (role, running) in &mut self.in_use.settings.roles {
             let Some(value) = new
                 .roles
                 .get(role)
@@ -241,9 +221,9 @@ impl RunningSettings {
         new.log_warnings();
         log.set_level(new.settings.log.level);
         node.set_commands(new.settings.commands.to_commands());
-        self.settings.log.level = new.settings.log.level;
-        self.settings.restart_grace = new.settings.restart_grace;
-        self.sources = new.sources;
+        self.in_use.settings.log.level = new.settings.log.level;
+        self.in_use.settings.restart_grace = new.settings.restart_grace;
+        self.in_use.sources = new.sources;
         self.values.extend(
             by_path(new.values)
                 .into_iter()

@@ -56,21 +56,14 @@ impl LogHandle {
         let lines = tracing_subscriber::fmt::layer()
             .with_writer(LogOutput::new(writer.clone()))
             .with_ansi(stderr().is_terminal());
+        let subscriber = registry().with(targets).with(rate_limit.clone());
         // This fails only if the process has a log already.
         let _ = match settings.format {
             LogFormat::Text => {
                 let lines = lines.fmt_fields(debug_fn(write_field).delimited(" "));
-                registry()
-                    .with(targets)
-                    .with(rate_limit.clone())
-                    .with(lines)
-                    .try_init()
+                subscriber.with(lines).try_init()
             }
-            LogFormat::Json => registry()
-                .with(targets)
-                .with(rate_limit.clone())
-                .with(lines.json())
-                .try_init(),
+            LogFormat::Json => subscriber.with(lines.json()).try_init(),
         };
         // The default hook writes to standard error itself, and would block the thread.
         std::panic::set_hook(Box::new(log_panic));

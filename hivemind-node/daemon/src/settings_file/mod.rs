@@ -15,7 +15,7 @@ mod found;
 pub(crate) mod interfaces;
 mod metrics_address;
 mod node_settings;
-pub(crate) mod offline;
+mod offline;
 pub(crate) mod schema;
 mod sources;
 mod template;
@@ -31,7 +31,6 @@ pub use hivemind_core::duration_text::{
 };
 pub use hivemind_core::role::parse_address;
 pub use hivemind_services::syslog::{SourceAddress, SyslogServer, SyslogSource, SyslogTable};
-pub(crate) use metrics_address::MetricsAddress;
 pub use node_settings::{HttpTable, LogFormat, LogLevel, LogTable, NodeSettings, SOCKET_FILE};
 pub use schema::{DEFAULT_CONFIG, DEFAULT_DATA_DIR, SERVICE_SOCKET};
 pub use sources::SettingsSources;

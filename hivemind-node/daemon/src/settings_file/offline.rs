@@ -48,18 +48,23 @@ impl OfflineSettings {
             .keep_silent_instances(self.keeps_silent_instances)
     }
 
-    /// The settings that differ in `new`. All of them apply after a restart.
-    pub(crate) fn changes(&self, new: &Self) -> impl Iterator<Item = String> {
-        let size = (self.max_queue_bytes != new.max_queue_bytes).then_some("max_queue_size");
-        let prefixes = (self.copy_prefixes != new.copy_prefixes).then_some("copy_prefixes");
-        let services = (self.remote_services != new.remote_services).then_some("remote_services");
-        let keeps = (self.keeps_silent_instances != new.keeps_silent_instances)
-            .then_some("keep_silent_instances");
-        size.into_iter()
-            .chain(prefixes)
-            .chain(services)
-            .chain(keeps)
-            .map(str::to_owned)
+    /// Each setting, and whether it differs in `new`. All of them apply after a restart.
+    pub(crate) fn changes(&self, new: &Self) -> [(&'static str, bool); 4] {
+        [
+            (
+                "max_queue_size",
+                self.max_queue_bytes != new.max_queue_bytes,
+            ),
+            ("copy_prefixes", self.copy_prefixes != new.copy_prefixes),
+            (
+                "remote_services",
+                self.remote_services != new.remote_services,
+            ),
+            (
+                "keep_silent_instances",
+                self.keeps_silent_instances != new.keeps_silent_instances,
+            ),
+        ]
     }
 }
 

@@ -283,20 +283,20 @@ impl SettingsDocument {
         rows
     }
 
+    fn value_or_default(&self, path: &str) -> Option<SettingValue> {
+        match self.values.get(path) {
+            Some((_, value)) => Some(value.clone()),
+            None => schema::default(&self.schema, path),
+        }
+    }
+
     /// Like [`get`](Self::get), but records no error.
     pub(super) fn peek<T>(
         &self,
         path: &str,
         read: impl FnOnce(&SettingValue) -> Result<T, String>,
     ) -> Option<T> {
-        read(
-            &self
-                .values
-                .get(path)
-                .map(|(_, value)| value.clone())
-                .or_else(|| schema::default(&self.schema, path))?,
-        )
-        .ok()
+        read(&self.value_or_default(path)?).ok()
     }
 
     /// Reads a setting, or its default, with one of the methods of [`SettingValue`]. `None` without
@@ -306,11 +306,7 @@ impl SettingsDocument {
         path: &str,
         read: impl FnOnce(&SettingValue) -> Result<T, String>,
     ) -> Option<T> {
-        let value = match self.values.get(path) {
-            Some((_, value)) => value.clone(),
-            None => schema::default(&self.schema, path)?,
-        };
-        read(&value)
+        read(&self.value_or_default(path)?)
             .map_err(|problem| self.reject(path, &problem))
             .ok()
     }
