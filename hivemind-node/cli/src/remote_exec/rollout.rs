@@ -19,64 +19,50 @@ use crate::terminal::printer::Printer;
 
 // The options of a rollout.
 #[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Rollout")]
 pub(crate) struct RolloutArgs {
     /// Rolling deployment, one host of this service at a time: drain it, run the command, wait for
     /// a passing check, and resume. Stop at the first failure
-    #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns", help_heading = "Rollout")]
+    #[arg(long, value_name = "SERVICE", value_parser = parse_service, conflicts_with = "service", group = "turns")]
     pub rollout: Option<String>,
     /// Name of the release that the command installs, such as a commit. The command gets it in
     /// $HIVEMIND_RELEASE. Default: the id of the run
-    #[arg(long, value_name = "NAME", value_parser = parse_release, requires = "rollout", conflicts_with = "reboot", help_heading = "Rollout")]
+    #[arg(long, value_name = "NAME", value_parser = parse_release, requires = "rollout", conflicts_with = "reboot")]
     pub release: Option<String>,
     /// Cancel the earlier rollouts of the service on these hosts, and begin with the hosts that they
     /// have changed. Commands that have started are not interrupted
-    #[arg(
-        long,
-        requires = "rollout",
-        conflicts_with = "reboot",
-        help_heading = "Rollout"
-    )]
+    #[arg(long, requires = "rollout", conflicts_with = "reboot")]
     pub replace: bool,
     /// Change the instances of a host one after the other. The command runs once for each, with
     /// $HIVEMIND_INSTANCE and $HIVEMIND_PORT. A single host with two instances then has no outage
-    #[arg(
-        long,
-        requires = "rollout",
-        conflicts_with = "reboot",
-        help_heading = "Rollout"
-    )]
+    #[arg(long, requires = "rollout", conflicts_with = "reboot")]
     pub per_instance: bool,
     /// Rolling reboot, one host at a time: drain it, run the command if there is one, reboot, wait
     /// for passing checks, and resume. Stop at the first failure
-    #[arg(long, group = "turns", help_heading = "Rollout")]
+    #[arg(long, group = "turns")]
     pub reboot: bool,
     /// Time between the drain and the command, for DNS caches and proxies. Default: 10s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns")]
     pub drain_time: Option<Duration>,
     /// Then wait up to this time for open connections. Default: 30s, or 2s with --replace
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns")]
     pub drain_timeout: Option<Duration>,
     /// The check must pass within this time after the command. Default: 1m, or 5m after a reboot
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns")]
     pub healthy_timeout: Option<Duration>,
     /// It must pass once more after this time. Default: 2s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "turns")]
     pub min_healthy: Option<Duration>,
     /// The last instance must then keep working under its clients for this time. Default: 5s
-    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", conflicts_with = "reboot", help_heading = "Rollout")]
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, requires = "rollout", conflicts_with = "reboot")]
     pub watch_time: Option<Duration>,
     /// Also reboot hosts whose instances have no health check. These get clients as soon as their
     /// host has booted
-    #[arg(
-        long,
-        requires = "reboot",
-        conflicts_with = "rollout",
-        help_heading = "Rollout"
-    )]
+    #[arg(long, requires = "reboot", conflicts_with = "rollout")]
     pub allow_unchecked: bool,
     /// Also restart the last healthy instance of a service or tag, reboot a needed voter, or run a
     /// command that reboots. Do not wait for a proxy that loads no changes
-    #[arg(long, help_heading = "Rollout")]
+    #[arg(long)]
     pub allow_outage: bool,
 }
 

@@ -39,52 +39,28 @@ const LONG_EXPIRY: Duration = Duration::from_hours(24);
 const MIN_USEFUL_MEMORY: u64 = 1 << 20;
 
 #[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Targets")]
 pub(crate) struct RunArgs {
     /// Hosts by name. `*` stands for any text, and `?` for one character
-    #[arg(
-        long,
-        value_name = "NAME",
-        value_delimiter = ',',
-        help_heading = "Targets"
-    )]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub on: Vec<String>,
     /// Only hosts with one of these roles
-    #[arg(
-        long,
-        value_name = "ROLE",
-        value_delimiter = ',',
-        help_heading = "Targets"
-    )]
+    #[arg(long, value_name = "ROLE", value_delimiter = ',')]
     pub role: Vec<String>,
     /// Only hosts that publish one of these services
-    #[arg(
-        long,
-        value_name = "NAME",
-        value_delimiter = ',',
-        help_heading = "Targets"
-    )]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub service: Vec<String>,
     /// Only hosts in one of these sites
-    #[arg(
-        long,
-        value_name = "NAME",
-        value_delimiter = ',',
-        help_heading = "Targets"
-    )]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     pub site: Vec<String>,
     /// Only hosts with all these labels
-    #[arg(
-        long,
-        value_name = "LABEL",
-        value_delimiter = ',',
-        help_heading = "Targets"
-    )]
+    #[arg(long, value_name = "LABEL", value_delimiter = ',')]
     pub label: Vec<String>,
     /// Do not ask if all hosts match. Without other conditions: all hosts
-    #[arg(long, help_heading = "Targets")]
+    #[arg(long)]
     pub all: bool,
     /// Print the hosts that match, and run nothing
-    #[arg(long, help_heading = "Targets")]
+    #[arg(long)]
     pub dry_run: bool,
     /// At most this many hosts run the command at the same time. To reboot hosts one by one, use
     /// --reboot instead
@@ -111,7 +87,7 @@ pub(crate) struct RunArgs {
     #[command(flatten)]
     pub follow: FollowArgs,
     /// The signing key.
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = None::<&str>)]
     pub key: SigningKeyArgs,
     /// Method that handles the command. `hivemind runs hosts` lists those of each host
     #[arg(long, value_name = "NAME", default_value = SHELL_COMMAND, value_parser = parse_method_name, help_heading = "Command")]
