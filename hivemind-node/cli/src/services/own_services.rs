@@ -248,14 +248,9 @@ pub(crate) async fn run(
         }
         ServiceSubcommand::Resume {
             service,
-            wait: false,
-            ..
-        } => resume(client, service, printer).await,
-        ServiceSubcommand::Resume {
-            service,
-            wait: true,
+            wait,
             timeout,
-        } => resume_when_healthy(client, service, *timeout, printer).await,
+        } => resume(client, service, wait.then_some(*timeout), printer).await,
         ServiceSubcommand::Report {
             service,
             status,
@@ -399,28 +394,24 @@ async fn drain(
     })
 }
 
+/// With `wait_seconds`, the service must pass its health check first, within that time.
 async fn resume(
     client: &ApiClient,
     service: &ServiceChoice,
+    wait_seconds: Option<u32>,
     printer: &Printer,
 ) -> Result<(), CliError> {
-    let result = change(client, service, "resume").await?;
-    print_resume(
-        &result,
-        "clients get it again, unless its health check fails",
-        printer,
-    )
-}
-
-async fn resume_when_healthy(
-    client: &ApiClient,
-    service: &ServiceChoice,
-    seconds: u32,
-    printer: &Printer,
-) -> Result<(), CliError> {
-    wait_until_healthy(client, &service.path("check"), seconds).await?;
-    let result = change(client, service, "resume?checked=true").await?;
-    print_resume(&result, "it has passed its health check", printer)
+    let (action, effect) = match wait_seconds {
+        Some(seconds) => {
+            wait_until_healthy(client, &service.path("check"), seconds).await?;
+            ("resume?checked=true", "it has passed its health check")
+        }
+        None => (
+            "resume",
+            "clients get it again, unless its health check fails",
+        ),
+    };
+    print_resume(&change(client, service, action).await?, effect, printer)
 }
 
 /// Says what was resumed, with this `effect`, and what stays drained.

@@ -362,18 +362,15 @@ async fn follow_client(
             is_served_by: verdicts_of_proxies(one, &listed),
         })
     };
-    let mut routes: Vec<Route> = published.iter().filter_map(route_of).collect();
     // The paths of a wildcard that the exact name hides do not belong to this name.
-    if published
+    let has_exact_route = published
         .iter()
-        .any(|one| one.route.is_some() && !one.data.starts_with('*'))
-    {
-        routes = published
-            .iter()
-            .filter(|one| one.left_out.is_none() || !one.data.starts_with('*'))
-            .filter_map(route_of)
-            .collect();
-    }
+        .any(|one| one.route.is_some() && !one.data.starts_with('*'));
+    let routes: Vec<Route> = published
+        .iter()
+        .filter(|one| !has_exact_route || one.left_out.is_none() || !one.data.starts_with('*'))
+        .filter_map(route_of)
+        .collect();
     let instances: Vec<&ListedInstance> = if routes.is_empty() {
         named
             .iter()

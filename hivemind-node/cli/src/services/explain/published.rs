@@ -183,12 +183,8 @@ pub(super) fn prefer_datacenter(
 /// The records of a host file hide the instances at a name below `near`.
 pub(super) fn prefer_own_records(published: &mut [Published]) {
     if published.iter().any(|one| one.source == Source::Dns) {
-        for one in published
-            .iter_mut()
-            .filter(|one| one.source == Source::Service)
-        {
-            one.left_out = Some("a host file has records at this name".to_owned());
-        }
+        let reason = "a host file has records at this name";
+        leave_out(published, reason, |one| one.source == Source::Service);
     }
 }
 
@@ -277,12 +273,8 @@ pub(super) fn of_config(
 /// hosts that are down.
 pub(super) fn follow_proxy(published: &mut Vec<Published>, answer: ProxyRoutes) {
     let Some(proxy) = answer.proxy else { return };
-    for one in published
-        .iter_mut()
-        .filter(|one| one.source == Source::Http)
-    {
-        one.left_out = Some(format!("the proxy {proxy} does not have this route"));
-    }
+    let reason = format!("the proxy {proxy} does not have this route");
+    leave_out(published, &reason, |one| one.source == Source::Http);
     for route in answer.routes {
         let data = format!("{}{} to {}", route.server_name, route.path, route.service);
         // The options follow after a comma.
@@ -338,15 +330,11 @@ pub(super) fn prefer_running_hosts(published: &mut [Published], members: &[Membe
             .filter(|one| address_type(one) == rtype)
             .map(rank)
             .min();
-        for one in published
-            .iter_mut()
-            .filter(|one| address_type(one) == rtype && Some(rank(one)) > best)
-        {
-            one.left_out = Some(
-                "its host is stopped, unreachable or drained, and another host has an address here"
-                    .to_owned(),
-            );
-        }
+        let reason =
+            "its host is stopped, unreachable or drained, and another host has an address here";
+        leave_out(published, reason, |one| {
+            address_type(one) == rtype && Some(rank(one)) > best
+        });
     }
 }
 
@@ -357,12 +345,15 @@ pub(super) fn prefer_exact_names(published: &mut [Published]) {
         .iter()
         .any(|one| one.source == Source::Http && !is_wildcard(one))
     {
-        for one in published
-            .iter_mut()
-            .filter(|one| one.source == Source::Http && is_wildcard(one))
-        {
-            one.left_out = Some("the exact name has routes".to_owned());
-        }
+        leave_out(published, "the exact name has routes", |one| {
+            one.source == Source::Http && is_wildcard(one)
+        });
+    }
+}
+
+fn leave_out(published: &mut [Published], reason: &str, applies: impl Fn(&Published) -> bool) {
+    for one in published.iter_mut().filter(|one| applies(one)) {
+        one.left_out = Some(reason.to_owned());
     }
 }
 
