@@ -49,7 +49,7 @@ pub(super) struct DirectProbe {
     last_ping_counts: bool,
     /// The number of announcements since the member began to respond.
     announcements: u32,
-    /// The round of the timer that counts.
+    /// The round of the timer that counts. Pings carry it as their token.
     pub(super) timer_round: u64,
 }
 

@@ -21,13 +21,13 @@ use hivemind_types::{ContentDigest, Difference};
 
 use self::catch_up::RecordReceiver;
 pub(crate) use self::salvage::RegionLog;
-use crate::raft::request_numbers::own_id;
 use hivemind_membership::context::Context;
 
 use super::replicated_state::ReplicatedState;
 use crate::groups::ReplicatedData;
 use crate::ids::{Digest256, GroupId, NodeId};
 use crate::node_message::{NodeMessage, PeerMessage};
+use crate::raft::request_numbers::own_id;
 use crate::time::Time;
 
 impl<D: ReplicatedData> LocalStorage for ReplicatedState<D> {
