@@ -43,7 +43,8 @@ pub(crate) fn verify_checkpoint(
     verify_signature(checkpoint, cluster_state, keys)
 }
 
-/// Whether one of the voters in a snapshot has signed its position.
+/// Whether one of the voters in a snapshot has signed its position. The voters are taken from the
+/// snapshot itself, because a joining node has no other source.
 pub(crate) fn is_signed(snapshot: &ClusterSnapshot, keys: &dyn Keys) -> bool {
     let state = &snapshot.cluster_state;
     verify_checkpoint(&snapshot.checkpoint, &state.position(), state, keys).is_ok()

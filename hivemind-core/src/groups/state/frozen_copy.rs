@@ -30,7 +30,7 @@ pub(crate) trait FrozenCopy: Send {
     /// commands that are not known to be committed.
     fn revision(&self, keys: &dyn Keys) -> u64;
     /// Appends the encoding that
-    /// [`InstalledGroup::decode_copy`](crate::groups::InstalledGroup::decode_copy) reads.
+    /// [`Replica::decode_copy`](crate::groups::replica::Replica::decode_copy) reads.
     fn encode(&self, bytes: &mut Vec<u8>);
     /// Encodes the data for a backup.
     fn encoder(&self, keys: &dyn Keys) -> Result<Box<dyn SnapshotEncoder + Send>, ReadError>;
