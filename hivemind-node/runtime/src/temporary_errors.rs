@@ -3,7 +3,7 @@
 use hivemind_client::ClientError;
 
 /// Whether an error ends without an operator, or `hivemind problems` already reports it.
-pub(crate) fn is_temporary(error: &ClientError) -> bool {
+pub fn is_temporary(error: &ClientError) -> bool {
     matches!(
         error,
         ClientError::Unavailable
