@@ -212,7 +212,7 @@ struct Deliverer {
     hooks: BTreeMap<Subject, WebHook>,
     /// The hooks that this node delivers, with the revisions of their records.
     workers: BTreeMap<Subject, (Revision, WorkerHandle)>,
-    /// The view for which the hooks were assigned.
+    /// The view for which all hooks were assigned. `None` if hooks have changed since.
     view: Option<Arc<View>>,
     /// Consumers that had no hook at the last look.
     former_orphans: BTreeSet<StreamName>,
@@ -287,8 +287,8 @@ impl Deliverer {
                         return Ok(());
                     }
                     batch.records.iter().for_each(|record| self.update(record));
-                    self.report_stopped();
-                    self.report_failing();
+                    // The reports go over all hooks, so they wait for the next assignment.
+                    self.view = None;
                 }
                 _ = assign.tick() => {
                     let is_same = |known: &Arc<View>| self.node.view().is_some_and(|view| Arc::ptr_eq(known, &view));
