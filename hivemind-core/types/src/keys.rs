@@ -3,8 +3,8 @@
 
 use std::fmt;
 
+use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 use crate::ids::{Digest256, PublicKey};
 
@@ -97,8 +97,20 @@ pub trait Keys: Send + Sync + 'static {
 }
 
 /// Computes SHA-256 over data that arrives in pieces.
-#[derive(Clone, Debug, Default)]
-pub struct Hasher(Sha256);
+#[derive(Clone)]
+pub struct Hasher(Context);
+
+impl Default for Hasher {
+    fn default() -> Self {
+        Hasher(Context::new(&SHA256))
+    }
+}
+
+impl fmt::Debug for Hasher {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Hasher").finish_non_exhaustive()
+    }
+}
 
 impl Hasher {
     /// Adds the next piece.
@@ -108,15 +120,16 @@ impl Hasher {
 
     /// The hash of all pieces.
     pub fn digest(self) -> Digest256 {
-        Digest256(self.0.finalize().into())
+        let digest = self.0.finish();
+        Digest256(digest.as_ref().try_into().expect("SHA-256 has 32 bytes"))
     }
 }
 
 /// The SHA-256 hash of the concatenated `parts`.
 pub fn hash(parts: &[&[u8]]) -> Digest256 {
-    let mut hasher = Sha256::new();
+    let mut hasher = Hasher::default();
     for part in parts {
         hasher.update(part);
     }
-    Digest256(hasher.finalize().into())
+    hasher.digest()
 }

@@ -5,9 +5,8 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
-use crate::ids::Digest256;
+use crate::keys::hash;
 use crate::problem::{Finding, ProblemKind};
 use crate::wire::codec;
 
@@ -278,10 +277,7 @@ impl From<Finding> for Symptom {
 }
 
 fn short_hash(text: &str) -> String {
-    format!(
-        "{:016x}",
-        Digest256(Sha256::digest(text.as_bytes()).into()).prefix()
-    )
+    format!("{:016x}", hash(&[text.as_bytes()]).prefix())
 }
 
 #[cfg(test)]
