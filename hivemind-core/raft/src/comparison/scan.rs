@@ -22,7 +22,7 @@ pub(super) enum Scan<S: StateMachine> {
     /// The control plane has only one encoding.
     Encoding {
         encoder: Box<S::Encoder>,
-        hasher: Hasher,
+        hasher: Box<Hasher>,
         bytes: u64,
     },
     Done(Arc<CopyDigest>),
@@ -49,7 +49,7 @@ impl<S: StateMachine> Scan<S> {
             }
             None => Scan::Encoding {
                 encoder: Box::new(state.compared_part().encoder()),
-                hasher: Hasher::default(),
+                hasher: Box::default(),
                 bytes: 0,
             },
         }
