@@ -6,6 +6,7 @@ use hivemind_types::testing::Format;
 use super::*;
 use crate::ids::Index;
 use crate::node_message::batch::SenderId;
+use crate::raft::request_numbers::own_id;
 use crate::wire::codec;
 
 fn head(sender: u128, open: &[u64]) -> Head {
@@ -90,7 +91,7 @@ fn a_compressed_batch_arrives_whole_or_is_invalid() {
         panic!("it repeats")
     };
     let decode = |bytes| {
-        let requester = message::own_id(0, &TestContext::new(1).ctx());
+        let requester = own_id(0, &TestContext::new(1).ctx());
         let request = Request::Compressed {
             number,
             batch: compressed.clone(),
