@@ -187,6 +187,15 @@ async fn a_watch_tells_joins_changes_crashes_returns_and_leaves_apart() {
 }
 
 #[tokio::test]
+async fn a_removal_succeeds_although_the_membership_ends_meanwhile() {
+    let cluster = Cluster::new(&["a"]).await;
+    let remove = || cluster.nodes["first"].remove_member_but_keep_token("a");
+    let (first, second) = tokio::join!(remove(), remove());
+    first.unwrap();
+    second.unwrap();
+}
+
+#[tokio::test]
 async fn a_reader_that_falls_behind_gets_the_difference() {
     let mut cluster = Cluster::new(&["a"]).await;
     let first = cluster.nodes["first"].handle().clone();

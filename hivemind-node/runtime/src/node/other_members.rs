@@ -108,17 +108,20 @@ impl NodeHandle {
         }
         let key = host.map(|host| host.key).or(enrolled.map(|host| host.key));
         let key = key.ok_or_else(|| MembershipError::UnknownMember(name.to_owned()))?;
-        let operation = match state.member_by_key(&key) {
-            Some(member) => {
-                keep_last_working_replica(self, &view, member.node).await?;
-                ControlOperation::Leave {
-                    node: member.node,
-                    reason: LeaveReason::Evicted,
-                }
+        if let Some(member) = state.member_by_key(&key) {
+            keep_last_working_replica(self, &view, member.node).await?;
+            let eviction = ControlOperation::Leave {
+                node: member.node,
+                reason: LeaveReason::Evicted,
+            };
+            match self.propose(eviction).await {
+                // The voters have just removed it as failed, which leaves its key valid.
+                Outcome::Refused(Refusal::NotAMember { .. }) => {}
+                outcome => return committed(outcome).map(drop),
             }
-            None => ControlOperation::RevokeEnrollment { key },
-        };
-        committed(self.propose(operation).await).map(drop)
+        }
+        let revocation = ControlOperation::RevokeEnrollment { key };
+        committed(self.propose(revocation).await).map(drop)
     }
 
     async fn enrollment_of(&self, name: &str) -> Result<Option<EnrolledKey>, Refusal> {

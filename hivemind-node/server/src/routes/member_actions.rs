@@ -137,6 +137,14 @@ async fn member_action(request: &RequestContext, action: Action) -> Result<Respo
             let view = request.app.handle.view().unwrap_or(view.clone());
             request.respond(&view, &result(position, token))
         }
+        // The voters have just removed it as failed, which leaves its key valid.
+        Ok(Outcome::Refused(Refusal::NotAMember { .. }))
+            if action == Action::Evict && body.id.is_none() =>
+        {
+            admitted::change(request, &view, &name, (action, None), body.keep_token)
+                .await?
+                .ok_or_else(|| unknown_member(&view, &name))
+        }
         Ok(Outcome::Refused(refusal @ Refusal::Degraded)) if action == Action::Drain => {
             let mut error = refusal_error(request, &refusal);
             error.detail += ". `hivemind service drain SERVICE` on the host works without a majority of the voters";
