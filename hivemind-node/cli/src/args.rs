@@ -4,6 +4,7 @@
 //! Only the selected command builds its options, which halves the time of a start. Clap then takes
 //! the doc comment of a type with options for the help of its command, so such types have none.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand};
@@ -30,7 +31,6 @@ use crate::data::consumers::ConsumerSubcommand;
 use crate::data::hooks::HookSubcommand;
 use crate::data::kv::KvSubcommand;
 use crate::data::lock::LockArgs;
-use crate::data::locked_command::RunLockedArgs;
 use crate::data::logs::LogsArgs;
 use crate::data::once::OnceArgs;
 use crate::data::queue::QueueSubcommand;
@@ -323,7 +323,17 @@ Example:
     SigningKey(SigningKeyArgs),
     /// Run the command of `hivemind lock`
     #[command(hide = true)]
-    RunLocked(RunLockedArgs),
+    RunLocked {
+        /// Supervise the command, and read the end of the lease from this file descriptor of the
+        /// caller. Otherwise, become the command.
+        #[arg(long)]
+        deadlines: Option<u32>,
+        /// The process id of the caller.
+        parent: u32,
+        /// The command.
+        #[arg(last = true, required = true)]
+        command: Vec<OsString>,
+    },
     /// Manage sessions: leases that lock keys
     Session {
         #[command(subcommand)]

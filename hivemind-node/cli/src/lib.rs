@@ -176,7 +176,16 @@ async fn run(cli: Cli, printer: &Printer) -> Result<(), CliError> {
         CliSubcommand::ServeCommands(args) => serve_commands::serve_commands(args).await,
         CliSubcommand::Lock(args) => lock::lock(client()?, args, printer).await,
         CliSubcommand::Once(args) => data::once::once(&cli.server, args, printer).await,
-        CliSubcommand::RunLocked(args) => data::locked_command::run(args).await,
+        CliSubcommand::RunLocked {
+            deadlines: None,
+            parent,
+            command,
+        } => lock::become_command(*parent, command),
+        CliSubcommand::RunLocked {
+            deadlines: Some(pipe),
+            parent,
+            command,
+        } => lock::supervise(*parent, *pipe, command).await,
         CliSubcommand::Service { subcommand } => {
             own_services::run(&client()?, subcommand, printer).await
         }

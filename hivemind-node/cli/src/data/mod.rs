@@ -4,7 +4,6 @@ pub(crate) mod consumers;
 pub(crate) mod hooks;
 pub(crate) mod kv;
 pub(crate) mod lock;
-pub(crate) mod locked_command;
 pub(crate) mod logs;
 pub(crate) mod once;
 pub(crate) mod queue;
