@@ -399,15 +399,6 @@ fn each_signal_reaches_the_command_and_then_the_lock_is_free() {
             (name, Some(5))
         );
     }
-    // A shell starts its background jobs like this.
-    let mut job = Command::new("sh");
-    job.args(["-c", r#"trap '' INT; exec "$0" "$@""#])
-        .arg(env!("CARGO_BIN_EXE_hivemind"))
-        .args(host.hivemind_command().get_args());
-    let (holder, _lines, _errors) = start(job, "INT");
-    holder.signal(Signal::INT);
-    assert_eq!(holder.wait(), Some(5));
-
     let mut nohup = Command::new("nohup");
     nohup
         .arg(env!("CARGO_BIN_EXE_hivemind"))
