@@ -137,7 +137,7 @@ fn known_members(settings: &NodeSettings) -> Vec<MemberInfo> {
     members
 }
 
-/// The addresses of the few members to ask, preferably those that can vote.
+/// The addresses of the few members to ask, preferably possible voters.
 fn addresses_to_ask(mut members: Vec<MemberInfo>) -> impl Iterator<Item = SocketAddr> {
     members.sort_by_cached_key(|member| !member.voter_eligible);
     members
