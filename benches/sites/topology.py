@@ -142,7 +142,9 @@ class Company(Cluster):
         return [[self.hosts[copy["member"]["name"]] for copy in group["copies"] if copy["state"] == "current"] for group in groups]
 
     def are_votes_spread(self) -> bool:
-        return [sorted(host.site for host in group) for group in self.groups()] == [sorted(site.name for site in self.ashore)] * 3
+        """A group has three or five votes, by the number of hosts that may vote."""
+        votes = [sorted(sum(host.site == site.name for host in group) for site in self.ashore) for group in self.groups()]
+        return len(votes) == 3 and all(by_site in ([1, 1, 1], [1, 2, 2]) for by_site in votes)
 
 
 class Fleet(Company):
