@@ -1,7 +1,10 @@
 //! When the voters return, their connections return one after the other. That costs no healthy
 //! member its place.
 
+use std::collections::BTreeSet;
+
 use hivemind_core::ids::Position;
+use hivemind_core::machine::Phase;
 
 use super::network::{Network, NodeKind, seconds};
 use super::sites::view;
@@ -80,4 +83,33 @@ fn the_voter_that_returns_last_is_not_marked_as_failed() {
         net.run(seconds(10));
         assert_eq!(position(&net), before, "{stopped:?}");
     }
+}
+
+#[test]
+fn a_restarted_host_asks_few_members_while_it_waits_but_finds_the_one_that_runs() {
+    let mut net = cluster();
+    for number in 7..=40 {
+        net.start(&format!("h{number}"), NodeKind::Host, &["v1"]);
+    }
+    net.run(seconds(20));
+    let names: Vec<String> = net.nodes.keys().cloned().collect();
+    for name in names.iter().filter(|name| *name != "h2") {
+        net.kill(name);
+    }
+    net.isolate("h2", true);
+    net.captured = Some(Vec::new());
+    net.restart("h1");
+    net.run(seconds(8));
+    let frames = net.captured.take().unwrap();
+    let asked: BTreeSet<&str> = frames
+        .iter()
+        .filter(|frame| frame.from == "h1" && frame.to != "v1")
+        .map(|frame| frame.to.as_str())
+        .collect();
+    assert!((4..=15).contains(&asked.len()), "{asked:?}");
+    assert_eq!(net.phase("h1"), Some(Phase::Resuming));
+
+    net.isolate("h2", false);
+    net.run(seconds(900));
+    assert_eq!(net.phase("h1"), Some(Phase::Member));
 }

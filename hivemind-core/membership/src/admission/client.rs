@@ -32,6 +32,8 @@ const RECIPIENTS: usize = 3;
 const BACKOFF_DIVISOR: u32 = 8;
 /// It is at most this many times `admission_retry`.
 const MAX_BACKOFF_FACTOR: u32 = 6;
+/// A restarted node asks the same members for at most this many times `admission_retry`.
+const MAX_TURN_FACTOR: u32 = 20;
 /// A ship that reaches no voter asks this many other members ashore.
 const WITNESSES: usize = 2;
 /// While one member refuses a ship, the ship asks the others this often. That member may be wrong.
@@ -64,6 +66,25 @@ struct Attempt {
     sent_at: Option<Time>,
     /// When it was first sent, or when a part of the response last arrived.
     progress_at: Time,
+    /// The members that a restarted node asks, and the time at which it chooses others.
+    turn: Option<(Vec<NodeId>, Time)>,
+}
+
+impl Attempt {
+    /// Chooses the members that a restarted node asks.
+    ///
+    /// Each new one costs a handshake. After a mass start, these would take the CPU time that the
+    /// responses need. So the retries ask the same members until the wait has doubled.
+    fn members_to_ask(&mut self, members: &[NodeId], ctx: &mut Context<'_>) -> Vec<NodeId> {
+        let now = ctx.now.time;
+        self.turn.take_if(|(_, end)| *end <= now);
+        let longest = ctx.settings.admission_retry * MAX_TURN_FACTOR;
+        let end = now + now.since(self.progress_at).min(longest);
+        let (asked, _) = self
+            .turn
+            .get_or_insert_with(|| (ctx.rng.sample(members, RECIPIENTS), end));
+        asked.clone()
+    }
 }
 
 /// The requests with which this node obtains and confirms its membership.
@@ -155,6 +176,7 @@ impl Admission {
     pub fn start_request(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         self.client.attempt.number += 1;
         self.client.attempt.sent_at = None;
+        self.client.attempt.turn = None;
         self.client.attempt.progress_at = ctx.now.time;
         self.send_request(self.client.attempt.number, own, ctx);
     }
@@ -238,8 +260,7 @@ impl Admission {
             ),
             Phase::Starting | Phase::Member | Phase::Stopped => return,
         }
-        // Each attempt dials other members. After a mass start, these handshakes would take the CPU
-        // time that the responses need.
+        // After a mass start, quick retries would take the CPU time that the responses need.
         let waited = ctx.now.time.since(self.client.attempt.progress_at);
         let interval = (waited / BACKOFF_DIVISOR).clamp(interval, interval * MAX_BACKOFF_FACTOR);
         let jitter = ctx.rng.duration_below(interval / 2);
@@ -247,7 +268,7 @@ impl Admission {
     }
 
     /// Asks whether this node is still a member. The frame also shows its current address.
-    pub fn request_resume(&self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
+    pub fn request_resume(&mut self, own: &OwnMembership<'_>, ctx: &mut Context<'_>) {
         if let Some(position) = own.position {
             self.send_to_seeds_and_members(
                 &NodeMessage::Admission(AdmissionMessage::Resume { position }),
@@ -343,7 +364,7 @@ impl Admission {
     }
 
     fn send_to_seeds_and_members(
-        &self,
+        &mut self,
         message: &NodeMessage,
         own: &OwnMembership<'_>,
         ctx: &mut Context<'_>,
@@ -396,6 +417,7 @@ impl Admission {
                 recipients.extend(voters_for_ship(state, ctx.node).first());
                 recipients
             }
+            _ if own.phase == Phase::Resuming => self.client.attempt.members_to_ask(&members, ctx),
             _ => ctx.rng.sample(&members, RECIPIENTS),
         };
         if let Some(RecoveredVoter {
