@@ -1,4 +1,4 @@
-"""The CPU time of a change on a proxy with 1,000 routes, beside a proxy of version 0.1.4 in the same cluster."""
+"""The CPU time of a change on a proxy with 1,000 routes, beside a proxy of version 0.1.5 in the same cluster."""
 
 import contextlib
 import os
@@ -14,7 +14,7 @@ from harness.nginx import Nginx
 from harness.report import Figures
 from work_per_change import seconds_with_children
 
-VERSION_0_1_4 = "733a5fb4"
+LAST_RELEASE = "9a2cf4eb"
 #: Each pair of hosts publishes this many routes.
 ROUTES_PER_PAIR = 250
 PAIRS = 4
@@ -94,12 +94,12 @@ def compare(released: Path, is_packaged: bool) -> Figures:
             old, new = costs(proxies, change)
             installer = "install-nginx" if is_packaged else "direct"
             yield (
-                f"{what} changes beside 1,000 routes ({installer}): {new:.2f} CPU s, 0.1.4 {old:.2f}, ratio {new / old:.2f}",
+                f"{what} changes beside 1,000 routes ({installer}): {new:.2f} CPU s, 0.1.5 {old:.2f}, ratio {new / old:.2f}",
                 new <= 1.2 * old,
             )
 
 
 def thousand_routes() -> Figures:
-    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", VERSION_0_1_4, "release", timeout=3_600)
+    released = os.environ.get("HIVEMIND_OLD_PROGRAMS") or run("benches/build-released", LAST_RELEASE, "release", timeout=3_600)
     for is_packaged in (True, False):
         yield from compare(Path(released.strip()).absolute(), is_packaged)

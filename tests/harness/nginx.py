@@ -4,7 +4,7 @@ import os
 import signal
 from pathlib import Path
 
-from .node import PROGRAMS, Node
+from .node import Node
 from .programs import run
 from .waiting import until
 
@@ -51,10 +51,7 @@ class Nginx:
         with node.entered():
             self.pid = start_nginx(self.folder, f"add_header {TRIED} $upstream_addr always;", program)
         node.roles.append("nginx")
-        files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates"}
-        # Version 0.1.4, which a benchmark runs, lacks this setting.
-        if node.programs == PROGRAMS:
-            files["includes"] = "includes"
+        files = {"program": "nginx", "main_file": "nginx.conf", "certificates": "certificates", "includes": "includes"}
         node.settings |= {f"nginx.{setting}": str(self.folder / file) for setting, file in files.items()}
         node.settings |= {"nginx.direct": "true", "nginx.config": str(self.config)}
 
