@@ -47,8 +47,9 @@ class DataCenter(Cluster):
 
     dns: Node
 
-    def __init__(self) -> None:
+    def __init__(self, *, admits_last_release: bool = False) -> None:
         super().__init__()
+        self._admits_last_release = admits_last_release
         # Real machines do not share a disk.
         run("mount", "-t", "tmpfs", "machines", self.folder)
         self.callback(run, "umount", "--lazy", self.folder)
@@ -58,7 +59,10 @@ class DataCenter(Cluster):
 
     def set_up(self) -> None:
         threading.Thread(target=self._answer_checks, daemon=True).start()
-        self.bootstrap([self.machine(name, "observer") for name in ("v1", "v2", "v3")])
+        voters = [self.machine(name, "observer") for name in ("v1", "v2", "v3")]
+        if self._admits_last_release:
+            voters[0].own_options.append("--hold-features")
+        self.bootstrap(voters)
         self.dns = self.machine("dns1", "dns_processor")
         self.admit(self.dns)
 

@@ -83,7 +83,7 @@ def compare(released: Path, is_packaged: bool) -> Figures:
         for host in hosts[:2]:
             publish(host, 0, number + 1)
 
-    with DataCenter() as center:
+    with DataCenter(admits_last_release=True) as center:
         proxies = [Proxy(center, "old", released, is_packaged), Proxy(center, "new", PROGRAMS, is_packaged)]
         hosts = center.add_hosts(2 * PAIRS)
         for number, host in enumerate(hosts):
